@@ -109,7 +109,16 @@ add_library(rmq::explore ALIAS rmq_explore)
 target_link_libraries(rmq_explore PUBLIC rmq::replay)
 rmq_test(NAME explore_test SRCS explore/explorer_test.cc explore/mark_counts_test.cc DEPS rmq::explore)
 
-rmq_program(NAME rmq-sim SRCS hunt.cc load.cc rmq_sim.cc DEPS rmq::bisect rmq::crashpoints rmq::explore rmq::replay)
+# A simulated cluster for real clients.
+add_library(rmq_serve STATIC arguments.cc serve/broker_tap.cc serve/control_api.cc serve/gateway.cc
+  serve/live_clients.cc serve/message_ledger.cc serve/message_report.cc serve/ports.cc
+  serve/recorded_commands.cc serve/recording_file.cc serve/request_watch.cc serve/serve_command.cc
+  serve/served_faults.cc serve/served_report.cc serve/served_run.cc serve/user_command.cc)
+add_library(rmq::serve ALIAS rmq_serve)
+target_link_libraries(rmq_serve PUBLIC rmq::replay rmq_recorder rmq::http)
+
+rmq_program(NAME rmq-sim SRCS hunt.cc load.cc rmq_sim.cc
+  DEPS rmq::bisect rmq::crashpoints rmq::explore rmq::replay rmq::serve)
 add_test(NAME load_counts_no_idle_hours COMMAND rmq-sim load --load w1 --seconds 1)
 rmq_label_test(load_counts_no_idle_hours)
 set_tests_properties(load_counts_no_idle_hours PROPERTIES

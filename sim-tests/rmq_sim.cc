@@ -6,17 +6,15 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
-#include <cmath>
 #include <cstdio>
 #include <filesystem>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
+#include "arguments.h"
 #include "base/text.h"
 #include "base/version.h"
 #include "crashpoints/sweep.h"
@@ -31,15 +29,22 @@
 #include "replay/run_record.h"
 #include "replay/twin.h"
 #include "results.h"
-#include "sim/process.h"
-#include "sim/sim_runtime.h"
-#include "wire/from_chars.h"
+#include "serve/recorded_commands.h"
+#include "serve/recording_file.h"
+#include "serve/serve_command.h"
 
 namespace rmq::simtest {
 namespace {
 
 constexpr std::string_view kUsage =
-    "usage: rmq-sim run --seed N [--log info|debug] [--kill-mode unwind|abandon] [--record FILE]\n"
+    "usage: rmq-sim serve [--seed N] [--groups N] [--replication MODE] [--faults KIND,…]\n"
+    "                    [--fault-interval SECONDS] [--broker-key KEY=VALUE]… [--record FILE]\n"
+    "                    [--certificate FILE] [--max-memory MIB] [--max-recording MIB]\n"
+    "                    [--log info|debug] [-- COMMAND…]\n"
+    "                    MODE: dledger, controller, master-slave, none\n"
+    "                    KIND: default, all, none, kill-leader, kill-proxy, partition, pause,\n"
+    "                          lose-send-answer, lose-ack, fill-disk, power-cut\n"
+    "       rmq-sim run --seed N [--log info|debug] [--kill-mode unwind|abandon] [--record FILE]\n"
     "       rmq-sim hunt --seeds N|--minutes M [--first S] [--jobs J] [--stop-at-first]\n"
     "                    [--step K] [--with TRAIT,…] [--records DIR] [--marks]\n"
     "       rmq-sim twin --seeds N and so on, as hunt\n"
@@ -63,6 +68,8 @@ constexpr std::string_view kUsage =
     "       (all but explain, recording, fork and bisect: [--json FILE], which gets the results, "
     "too)\n"
     "\n"
+    "serve        runs a cluster with faults for real clients, and records the run; COMMAND gets\n"
+    "             NAMESRV_ADDR, ROCKETMQ_ENDPOINTS and RMQ_SIM_URL\n"
     "run          runs one seed; prints the verdict, a summary and the violations\n"
     "hunt         runs many seeds; --records keeps each failing run, and --marks counts\n"
     "             how many seeds reached each mark in the code\n"
@@ -81,73 +88,12 @@ constexpr std::string_view kUsage =
     "             kill and by power cuts with N draws of what survives\n"
     "\n"
     "Exit code: 0 if nothing failed, 1 if a run failed, 2 if the command or a file is wrong.\n"
-    "shrink, explain, recording and fork exit with 0 once they have written their file.\n";
-
-// The options of a command line, each taken once; what is left is wrong.
-class Arguments {
- public:
-  static constexpr const char* kFile = "FILE";
-
-  // nullopt: it is not of the form [FILE] --name [value] …
-  static std::optional<Arguments> Parse(int argc, char** argv) {
-    Arguments arguments;
-    const bool has_file = argc > 2 && argv[2][0] != '-';
-    if (has_file) arguments.values_[kFile] = argv[2];
-    for (int i = has_file ? 3 : 2; i < argc; ++i) {
-      const std::string_view name = argv[i];
-      if (!name.starts_with("--")) return std::nullopt;
-      const bool has_value = i + 1 < argc && !std::string_view(argv[i + 1]).starts_with("--");
-      arguments.values_[std::string(name.substr(2))] = has_value ? argv[++i] : "";
-    }
-    return arguments;
-  }
-
-  std::optional<std::string> Take(const std::string& name) {
-    const auto found = values_.extract(name);
-    if (found.empty()) return std::nullopt;
-    return found.mapped();
-  }
-  uint64_t TakeNumber(const std::string& name, uint64_t otherwise) {
-    const auto text = Take(name);
-    if (!text.has_value()) return otherwise;
-    uint64_t number = 0;
-    const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-    if (error != std::errc{} || end != text->data() + text->size()) Refuse(name, *text);
-    return number;
-  }
-  void Refuse(const std::string& name, std::string_view value) {
-    if (wrong_.empty()) wrong_ = fmt::format("--{} {}", name, value);
-  }
-  // Empty if everything was taken and right.
-  std::string wrong() const {
-    return wrong_.empty() && !values_.empty() ? "--" + values_.begin()->first : wrong_;
-  }
-
- private:
-  std::map<std::string, std::string> values_;
-  std::string wrong_;
-};
-
-class StderrSink final : public sim::LogSink {
- public:
-  void Write(Tick at, std::string_view process, runtime::LogLevel level, std::string_view area,
-             std::string_view line) override {
-    fmt::print(stderr, "{:>12.6f} {} {} {}: {}\n", static_cast<double>(at.ns) / 1e9,
-               "DIWE"[static_cast<size_t>(level)], process, area, line);
-  }
-};
+    "shrink, explain, recording and fork exit with 0 once they have written their file.\n"
+    "serve exits with COMMAND's code unless that is 0, and with 3 if a limit has ended the run.\n";
 
 int Refuse(std::string_view what) {
   fmt::print(stderr, "rmq-sim: {}\n{}", what, kUsage);
   return 2;
-}
-
-void TakeLog(Arguments& arguments, sim::LogSink& sink, SwarmOptions& options) {
-  const auto log = arguments.Take("log");
-  if (!log.has_value()) return;
-  if (*log != "info" && *log != "debug") arguments.Refuse("log", *log);
-  options.log_sink = &sink;
-  if (*log == "debug") options.log_level = runtime::LogLevel::kDebug;
 }
 
 // A record has the policy that its seed drew, so that no other can be asked for.
@@ -200,6 +146,7 @@ int ReplayFile(Arguments& arguments, Results& results) {
   if (silent == "seed") options.replay_mode = sim::ReplayMode::kOpen;
   if (!file.has_value()) return Refuse("replay what?");
   if (!arguments.wrong().empty()) return Refuse(arguments.wrong());
+  if (IsServedRecording(*file)) return ReplayServed(*file, options, results);
   return Replay(*file, options, results);
 }
 
@@ -209,19 +156,8 @@ int ExplainFile(Arguments& arguments) {
   const std::string page = arguments.Take("out").value_or(*file + ".html");
   const std::string perfetto = arguments.Take("perfetto").value_or("");
   if (!arguments.wrong().empty()) return Refuse(arguments.wrong());
+  if (IsServedRecording(*file)) return ExplainServed(*file, page, perfetto);
   return Explain(*file, page, perfetto);
-}
-
-nanoseconds TakeSeconds(Arguments& arguments, const std::string& name, std::string_view otherwise) {
-  constexpr double kMost = 1e6;
-  const std::string text = arguments.Take(name).value_or(std::string(otherwise));
-  double seconds = -1;
-  const char* end = text.data() + text.size();
-  if (wire::FromChars(text.data(), end, seconds).ptr == end && seconds >= 0 && seconds <= kMost) {
-    return nanoseconds(std::llround(seconds * 1e9));
-  }
-  arguments.Refuse(name, text.empty() ? "needs seconds" : text);
-  return {};
 }
 
 // `broker` is "broker-b", or with replicas "broker-b-1".
@@ -231,8 +167,8 @@ AddedFault TakeFault(Arguments& arguments, const std::string& broker) {
   if (named == AddedFault::kNames.end()) arguments.Refuse("fault", kind);
   AddedFault fault{.kind = static_cast<AddedFault::Kind>(named - AddedFault::kNames.begin()),
                    .broker = -1,
-                   .at = Tick{} + TakeSeconds(arguments, "at", ""),
-                   .lasts = TakeSeconds(arguments, "for", "3")};
+                   .at = Tick{} + arguments.TakeSeconds("at", ""),
+                   .lasts = arguments.TakeSeconds("for", "3")};
   for (int i = 0; i < AddedFault::kMostTargets; ++i) {
     if (broker == fmt::format("{}-{}", Cluster::BrokerName(i % 2), i / 2)) fault.broker = i;
     if (i < 2 && broker == Cluster::BrokerName(i)) fault.broker = i;
@@ -254,6 +190,9 @@ int RecordingOfRun(Arguments& arguments, bool forks) {
       arguments.Take("out").value_or(options.path.value_or(fmt::format("seed-{}", options.seed)) +
                                      (forks ? ".fork.recording" : ".recording"));
   if (!arguments.wrong().empty()) return Refuse(arguments.wrong());
+  if (!forks && options.odds == 0 && IsServedRecording(options.path.value_or(""))) {
+    return WriteServedRecording(*options.path, options.out);
+  }
   return WriteRecording(options);
 }
 
@@ -448,7 +387,8 @@ int RunWithResults(CommandWithResults command, Arguments& arguments) {
 int Main(int argc, char** argv) {
   const std::string_view command = argc < 2 ? "" : argv[1];
   const auto asks_for_help = [](std::string_view word) { return word == "--help" || word == "-h"; };
-  if (command == "help" || std::any_of(argv + 1, argv + argc, asks_for_help)) {
+  char** const own_end = std::find(argv + 1, argv + argc, std::string_view("--"));
+  if (command == "help" || std::any_of(argv + 1, own_end, asks_for_help)) {
     fmt::print("{}", kUsage);
     return 0;
   }
@@ -458,6 +398,7 @@ int Main(int argc, char** argv) {
   }
   auto arguments = Arguments::Parse(argc, argv);
   if (!arguments.has_value()) return Refuse("options begin with --");
+  if (command == "serve") return Serve(*arguments);
   for (const auto& [name, run] : kCommandsWithResults) {
     if (command == name) return RunWithResults(run, *arguments);
   }

@@ -10,6 +10,7 @@
 
 #include "wire/client_bodies.h"
 #include "wire/json_bean.h"
+#include "wire/message_properties.h"
 #include "wire/remoting_command.h"
 
 namespace rmq::simtest {
@@ -18,6 +19,7 @@ namespace {
 using wire::RemotingCommand;
 
 constexpr char kTlsHandshakeRecord = 0x16;
+constexpr size_t kLongestId = 56;
 
 // " orders/3", from the fields that say what a request is about. V2 has short names (WIRE-30).
 std::string PlaceOf(const RemotingCommand& request) {
@@ -82,6 +84,24 @@ std::string Describe(const RemotingCommand& command) {
     if (locked.has_value()) text += " locked:" + QueuesIn(locked->lock_ok_mq_set);
   }
   return text;
+}
+
+// Of a send, a batch, or the messages of an answer.
+std::vector<std::string> IdsIn(const RemotingCommand& command) {
+  const std::string name = fmt::format("{}\x01", wire::kPropertyUniqKey);
+  std::vector<std::string> ids;
+  const wire::ExtFields& fields = command.ext_fields;
+  for (const std::string_view text :
+       {fields.Find("i").value_or(""), fields.Find("properties").value_or(""),
+        command.body.text()}) {
+    for (size_t at = text.find(name); at != text.npos; at = text.find(name, at + 1)) {
+      const std::string_view rest = text.substr(at + name.size(), kLongestId);
+      ids.emplace_back(rest.begin(), std::ranges::find_if_not(rest, [](unsigned char c) {
+                         return std::isgraph(c) != 0;
+                       }));
+    }
+  }
+  return ids;
 }
 
 size_t DigitsAt(std::string_view text, size_t at) {
@@ -164,7 +184,8 @@ FrameTracker::Frame FrameTracker::Describe(uint64_t pipe, Bytes bytes) {
           .size = size,
           .reply = command->IsResponse(),
           .exchange = ExchangeOf(pipe, command->opaque, command->IsResponse()),
-          .about = MessagesIn(command->body.text())};
+          .about =
+              naming_ == MessageNaming::kById ? IdsIn(*command) : MessagesIn(command->body.text())};
 }
 
 // An opaque may be used again when it has been answered.

@@ -14,8 +14,14 @@
 
 namespace rmq::simtest {
 
+// The swarm's messages have their names in their bodies. Those of other clients go by UNIQ_KEY.
+enum class MessageNaming : uint8_t { kByBody, kById };
+
 class FrameTracker {
  public:
+  FrameTracker() = default;
+  explicit FrameTracker(MessageNaming naming) : naming_(naming) {}
+
   struct Frame {
     uint64_t number = 0;  // among all, from 0
     std::string text;     // "SEND_MESSAGE_V2 orders/3", "TOPIC_NOT_EXIST no topic 'orders'"
@@ -44,6 +50,7 @@ class FrameTracker {
   Frame Describe(uint64_t pipe, Bytes bytes);
   uint64_t ExchangeOf(uint64_t pipe, int32_t opaque, bool reply);
 
+  MessageNaming naming_ = MessageNaming::kByBody;
   std::map<uint64_t, Pipe> pipes_;
   std::map<std::pair<uint64_t, int32_t>, uint64_t> exchanges_;  // by connection and opaque
   uint64_t exchange_count_ = 0;

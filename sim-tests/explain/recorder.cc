@@ -21,7 +21,7 @@ int64_t RecordedTime(Tick at) {
 std::string KindOfFault(std::string_view fault) {
   if (fault.contains("disk") || fault.contains("sync")) return "disk";
   if (fault.contains("clock")) return "clock";
-  for (const std::string_view word : {"isolate", "one-way", "connection"}) {
+  for (const std::string_view word : {"isolate", "one-way", "connection", "partition", "lose-"}) {
     if (fault.contains(word)) return "network";
   }
   return "note";
@@ -72,6 +72,8 @@ class StoreTimes {
 
 class Recorder final : public GlanceSink, public sim::LogSink {
  public:
+  explicit Recorder(MessageNaming naming) : timeline(naming) {}
+
   void Passed(Tick now) {
     if (now < next_frame_) return;
     next_frame_ =
@@ -183,8 +185,8 @@ class Recorder final : public GlanceSink, public sim::LogSink {
 
 }  // namespace
 
-RecordedRun RunAndRecord(SwarmOptions options) {
-  Recorder recorder;
+RecordedRun RunAndRecord(SwarmOptions options, const World& world, MessageNaming naming) {
+  Recorder recorder(naming);
   options.log_sink = &recorder;
   options.log_level = runtime::LogLevel::kDebug;
   options.trace_sink = &recorder;
@@ -192,7 +194,7 @@ RecordedRun RunAndRecord(SwarmOptions options) {
     recorder.Passed(now);
     if (given) given(now, event);
   };
-  SwarmReport report = RunSwarmSeed(options);
+  SwarmReport report = world(options);
   recorder.recording.title = fmt::format("seed {}", options.seed);
   return {std::move(report), std::move(recorder.recording), std::move(recorder.timeline),
           recorder.has_brokers};

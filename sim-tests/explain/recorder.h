@@ -18,6 +18,7 @@ struct RecordedRun {
 };
 
 // Takes the sinks of `options` for itself.
-RecordedRun RunAndRecord(SwarmOptions options);
+RecordedRun RunAndRecord(SwarmOptions options, const World& world = RunSwarmSeed,
+                         MessageNaming naming = MessageNaming::kByBody);
 
 }  // namespace rmq::simtest

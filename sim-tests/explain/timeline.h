@@ -54,6 +54,9 @@ class Timeline final : public sim::LogSink, public sim::TraceSink {
     std::string text;  // "I1: …"
   };
 
+  Timeline() = default;
+  explicit Timeline(MessageNaming naming) : frames_(naming) {}
+
   const std::vector<Lane>& lanes() const { return lanes_; }
   // By their begin. Of a long run the last ones.
   const std::deque<Event>& events() const { return events_; }

@@ -67,6 +67,8 @@ struct SwarmReport {
 void PutViolations(const std::vector<Violation>& violations, Results& results);
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
+// What is run: RunSwarmSeed, a served run, or a smaller world in tests.
+using World = std::function<SwarmReport(const SwarmOptions&)>;
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group, controller mode;
 // and whether it has network executors, access control, an open broker beside a closed one, TLS, a

@@ -299,7 +299,12 @@ int Explain(const std::string& path, const std::string& page, const std::string&
     return 2;
   }
   TellPointOfNoReturn(shown.record, report.run.events, shown.times, timeline);
-  Result<void> saved = WriteWhole(page, TimelineAsPage(timeline, shown.facts));
+  return WritePages(timeline, shown.facts, page, perfetto);
+}
+
+int WritePages(const Timeline& timeline, const RunFacts& facts, const std::string& page,
+               const std::string& perfetto) {
+  Result<void> saved = WriteWhole(page, TimelineAsPage(timeline, facts));
   if (saved.has_value() && !perfetto.empty()) {
     saved = WriteWhole(perfetto, TimelineForPerfetto(timeline));
   }

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "explain/timeline_files.h"
 #include "harness/faults/added_faults.h"
 #include "harness/swarm.h"
 #include "replay/shrink.h"
@@ -17,6 +18,9 @@ bool RecordSeed(uint64_t seed, const std::string& path);
 int Replay(const std::string& path, SwarmOptions options, Results& results);
 // Writes what happens up to the failure as a web page, and with `perfetto` as a trace, too.
 int Explain(const std::string& path, const std::string& page, const std::string& perfetto);
+// The last step of Explain.
+int WritePages(const Timeline& timeline, const RunFacts& facts, const std::string& page,
+               const std::string& perfetto);
 
 struct RecordingOptions {
   std::optional<std::string> path;  // of a record; none: the run of `seed`

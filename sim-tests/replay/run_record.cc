@@ -164,6 +164,12 @@ Result<void> RunRecord::Save(const std::string& path) const {
 
 Result<RunRecord> RunRecord::Load(const std::string& path) {
   RMQ_TRY(const std::string bytes, ReadWhole(path));
+  if (bytes.starts_with(kServedRecordingMagic)) {
+    return Fail(ErrorCode::kInvalidArgument,
+                path +
+                    " is a recording of `serve`: what its clients would do in another run is "
+                    "unknown. It can be replayed, explained, and written for the Console");
+  }
   std::string converted;
   if (const std::string_view text = wire::SavedText(bytes, converted); text.starts_with('{')) {
     const auto recording = console::Recording::FromText(text);

@@ -15,6 +15,9 @@
 
 namespace rmq::simtest {
 
+// How the recordings of `rmq-sim serve` begin. They are no RunRecords.
+inline constexpr std::string_view kServedRecordingMagic = "rmq-sim served run\n";
+
 struct RunRecord {
   std::string build;
   std::optional<Violation> violation;

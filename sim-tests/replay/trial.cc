@@ -53,25 +53,10 @@ struct Child {
 RunRecord g_record;               // NOLINT
 const Paper* g_result = nullptr;  // NOLINT
 
-// On a stack of its own, for fibers have small ones. What it calls is not safe in general; the
-// worst that can happen is a death without a record.
+// What it calls is not safe in a signal handler. At worst the process dies without a record.
 void WriteLastWords(int signal) {
   g_result->Write(g_record.ToBytes());
   ::raise(signal);
-}
-
-void CatchDeath() {
-  constexpr size_t kStackSize = 1 << 20;
-  stack_t stack{};
-  stack.ss_sp = std::malloc(kStackSize);
-  stack.ss_size = kStackSize;
-  ::sigaltstack(&stack, nullptr);
-  struct sigaction action{};
-  action.sa_handler = WriteLastWords;
-  action.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);
-  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL}) {
-    ::sigaction(signal, &action, nullptr);
-  }
 }
 
 [[noreturn]] void RunInChild(const World& world, const Trial& trial, const Child& self,
@@ -80,7 +65,7 @@ void CatchDeath() {
   ::setrlimit(RLIMIT_CPU, &limit);
   ::dup2(self.errors.file(), STDERR_FILENO);
   g_result = &self.result;
-  CatchDeath();
+  CatchDeath(WriteLastWords);
 
   SwarmOptions options{.seed = trial.seed, .record = &g_record.draws};
   if (trial.replay.has_value()) options.replay = &*trial.replay;
@@ -135,6 +120,21 @@ RunRecord Await(const Child& child, const Trial& trial) {
 }
 
 }  // namespace
+
+// The handler gets a stack of its own, because fibers have small ones.
+void CatchDeath(void (*handler)(int signal)) {
+  static std::array<std::byte, 1 << 20> memory;
+  stack_t stack{};
+  stack.ss_sp = memory.data();
+  stack.ss_size = memory.size();
+  ::sigaltstack(&stack, nullptr);
+  struct sigaction action{};
+  action.sa_handler = handler;
+  action.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);
+  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL}) {
+    ::sigaction(signal, &action, nullptr);
+  }
+}
 
 std::vector<RunRecord> RunTrials(const World& world, const std::vector<Trial>& trials,
                                  int cpu_seconds) {

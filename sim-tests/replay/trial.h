@@ -2,7 +2,6 @@
 // or a signal, is a finding like any other, and several can run side by side.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,9 +11,6 @@
 #include "replay/run_record.h"
 
 namespace rmq::simtest {
-
-// What is run: RunSwarmSeed, or a smaller world in tests.
-using World = std::function<SwarmReport(const SwarmOptions&)>;
 
 struct Trial {
   uint64_t seed = 1;
@@ -29,5 +25,8 @@ struct Trial {
 // it said last. A trial that takes more than `cpu_seconds` is killed and counts as clean.
 std::vector<RunRecord> RunTrials(const World& world, const std::vector<Trial>& trials,
                                  int cpu_seconds = 60);
+
+// `handler` is called once if this process dies by an assertion or a bad access.
+void CatchDeath(void (*handler)(int signal));
 
 }  // namespace rmq::simtest

@@ -21,6 +21,9 @@ class LogAuditor final : public sim::LogSink {
   // Null: lines are only passed on.
   void Watch(Cluster* cluster) { cluster_ = cluster; }
 
+  // SERVE-12: clients that the run does not know may delete topics, and let messages expire.
+  void ExpectAnyRequest() { expects_any_request_ = true; }
+
   void Write(Tick at, std::string_view process, runtime::LogLevel level, std::string_view area,
              std::string_view line) override;
 
@@ -32,6 +35,7 @@ class LogAuditor final : public sim::LogSink {
   sim::LogSink* const next_;
   const runtime::LogLevel next_level_;
   Cluster* cluster_ = nullptr;
+  bool expects_any_request_ = false;
 };
 
 }  // namespace rmq::simtest

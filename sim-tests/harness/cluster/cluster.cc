@@ -95,6 +95,18 @@ Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
         std::string(kLogDirectory),
         [this, node](std::string_view name) { NoteRemovedLogFile(node, name); });
   }
+  if (options_.published.has_value()) PublishPorts();
+}
+
+void Cluster::PublishPorts() {
+  for (int i = 0; i < name_server_count(); ++i) {
+    sim_.network().Publish(static_cast<uint16_t>(NameServerPort(i)), name_server_machine(i));
+  }
+  for (int i = 0; i < node_count(); ++i) {
+    for (const int port : {BrokerPort(i), BrokerPort(i) - 2}) {
+      sim_.network().Publish(static_cast<uint16_t>(port), broker_machine(i));
+    }
+  }
 }
 
 Cluster::~Cluster() = default;
@@ -163,12 +175,25 @@ std::string Cluster::BrokerName(int broker) {
   return fmt::format("broker-{}", static_cast<char>('a' + broker));
 }
 
+int Cluster::NameServerPort(int number) const {
+  return options_.published ? options_.published->name_servers.at(At(number)) : kNameServerPort;
+}
+
+int Cluster::BrokerPort(int number) const {
+  return options_.published ? options_.published->nodes.at(At(number)) : kBrokerPort;
+}
+
+std::string Cluster::AddressOf(const Node& node, int port) const {
+  const IpAddress ip = options_.published ? IpAddress::Loopback() : node.machine->ip();
+  return fmt::format("{}:{}", ip.ToString(), port);
+}
+
 std::string Cluster::name_server_address(int number) const {
-  return fmt::format("{}:{}", name_servers_[At(number)].machine->ip().ToString(), kNameServerPort);
+  return AddressOf(name_servers_[At(number)], NameServerPort(number));
 }
 
 std::string Cluster::broker_address(int number) const {
-  return fmt::format("{}:{}", brokers_[At(number)].machine->ip().ToString(), kBrokerPort);
+  return AddressOf(brokers_[At(number)], BrokerPort(number));
 }
 
 std::string Cluster::name_server_list() const {
@@ -215,7 +240,8 @@ void Cluster::StartNameServer(int number) {
       *node.machine, "namesrv", [this, number, life](Context& ctx, runtime::Runtime& runtime) {
         namesrv::NameServerOptions options;
         options.overrides = AccessKeys();
-        options.overrides.emplace_back("listenPort", fmt::to_string(kNameServerPort));
+        options.overrides.emplace_back("listenPort", fmt::to_string(NameServerPort(number)));
+        std::ranges::copy(options_.name_server_keys, std::back_inserter(options.overrides));
         options.started = [this, number, life](Endpoint) {
           Node& own = name_servers_[At(number)];
           if (own.life == life) own.serving = !own.stopping;
@@ -253,10 +279,15 @@ KeyValues Cluster::BrokerKeys(int number) const {
   KeyValues keys = {{"brokerName", BrokerName(BrokerOf(number))},
                     {"brokerClusterName", "sim"},
                     {"namesrvAddr", name_server_list()},
-                    {"listenPort", fmt::to_string(kBrokerPort)},
+                    {"listenPort", fmt::to_string(BrokerPort(number))},
                     {"storePathRootDir", kStoreRoot},
                     {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
                     {"defaultTopicQueueNums", "4"}};
+  if (options_.published.has_value()) {
+    keys.insert(keys.end(), {{"brokerIP1", IpAddress::Loopback().ToString()},
+                             {"brokerIP2", brokers_[At(number)].machine->ip().ToString()},
+                             {"haListenPort", fmt::to_string(kBrokerPort + 1)}});
+  }
   std::ranges::move(AccessKeysOf(BrokerOf(number)), std::back_inserter(keys));
   if (IsClosed(BrokerOf(number)) || (options_.open_broker && options_.open_broker->logs_only)) {
     keys.insert(keys.end(),

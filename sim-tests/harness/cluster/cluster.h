@@ -52,6 +52,12 @@ struct OpenBroker {
   bool logs_only = false;  // It has the users and accessLogOnly. Else its switches are off.
 };
 
+// Servers listen at these ports, and every machine reaches them at 127.0.0.1 (SIM-NET-9).
+struct PublishedPorts {
+  std::vector<int32_t> name_servers;
+  std::vector<int32_t> nodes;  // A broker also takes the port two below its own.
+};
+
 struct ClusterOptions {
   int name_servers = 2;
   int brokers = 2;
@@ -63,6 +69,8 @@ struct ClusterOptions {
   bool closed = false;             // SWARM-46: access control is on
   std::optional<OpenBroker> open_broker;
   int controllers = 0;  // for the groups in controller mode
+  KeyValues name_server_keys;
+  std::optional<PublishedPorts> published;
 };
 
 class Cluster {
@@ -277,6 +285,10 @@ class Cluster {
   int32_t Known(int32_t level) const;
   static size_t At(int number) { return static_cast<size_t>(number); }
   static bool Runs(const Node& node) { return node.process != nullptr && node.process->alive(); }
+  int NameServerPort(int number) const;
+  int BrokerPort(int number) const;
+  std::string AddressOf(const Node& node, int port) const;
+  void PublishPorts();
   void StopNode(Node& node);
   void Forget(Node& node);
   void PerhapsRotListedFile(int number);

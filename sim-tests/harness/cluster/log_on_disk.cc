@@ -35,6 +35,12 @@ std::string RoleOf(const wire::StoredMessage& message, std::string_view id) {
 
 }  // namespace
 
+// The body may be compressed, so the keys come first.
+std::string_view RecordId(std::string_view properties, std::string_view body) {
+  const auto words = wire::PropertiesView(properties).Find(wire::kPropertyKeys).value_or(body);
+  return words.substr(0, words.find(' '));
+}
+
 void AddNames(const LogOnDisk::Record& record, RecordNames& names) {
   names.insert(record.id);
   if (!record.role.empty()) names.insert(record.role);
@@ -64,7 +70,7 @@ std::string LogOnDisk::RawRecordAt(int64_t offset, Layer layer) const {
   const std::string head = Read(offset, wire::kRecordHeadSize, layer);
   const auto peeked = wire::PeekRecord(AsBytes(head));
   if (!peeked.has_value() || peeked->kind != wire::RecordKind::kMessage) return {};
-  return Read(offset, std::min<size_t>(peeked->total_size, 1 << 22), layer);
+  return Read(offset, std::min<size_t>(peeked->total_size, 1 << 25), layer);
 }
 
 std::optional<LogOnDisk::Record> LogOnDisk::RecordAt(int64_t offset, Layer layer) const {
@@ -74,11 +80,8 @@ std::optional<LogOnDisk::Record> LogOnDisk::RecordAt(int64_t offset, Layer layer
   if (!message.has_value() || message->physical_offset.value != offset) return std::nullopt;
   // A write that was cut leaves zeros.
   if (message->properties.ends_with('\0')) return std::nullopt;
-  // The body may be compressed.
   const std::string_view body = AsText(message->body);
-  const std::string_view words =
-      wire::PropertiesView(message->properties).Find(wire::kPropertyKeys).value_or(body);
-  const std::string_view id = words.substr(0, words.find(' '));
+  const std::string_view id = RecordId(message->properties, body);
   return Record{.offset = offset,
                 .end = offset + message->total_size,
                 .id = std::string(id),

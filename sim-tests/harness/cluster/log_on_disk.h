@@ -40,6 +40,8 @@ class LogOnDisk {
   std::string BytesBefore(int64_t end, Layer layer) const;
   // Empty unless a whole record begins at `offset`.
   std::optional<Record> RecordAt(int64_t offset, Layer layer) const;
+  // The bytes that the head of a message at `offset` claims, unverified. Empty: there is no head.
+  std::string RawRecordAt(int64_t offset, Layer layer) const;
   // The whole records in the cache. Damage between them is skipped.
   std::vector<Record> Records() const;
   std::vector<Record> RecordsOfFile(int64_t begin) const;
@@ -48,13 +50,14 @@ class LogOnDisk {
 
  private:
   std::string Read(int64_t offset, size_t size, Layer layer) const;
-  std::string RawRecordAt(int64_t offset, Layer layer) const;
   std::optional<Record> FirstRecordAfterDamage(int64_t offset) const;
 
   const sim::Disk& disk_;
   const int64_t file_size_;
 };
 
+// Record::id of a message.
+std::string_view RecordId(std::string_view properties, std::string_view body);
 void AddNames(const LogOnDisk::Record& record, RecordNames& names);
 
 }  // namespace rmq::simtest

@@ -11,14 +11,12 @@ namespace {
 using runtime::Protocol;
 using runtime::Stream;
 
-constexpr const char* kCertificateFile = "/tls/server.pem";
-constexpr const char* kKeyFile = "/tls/server.key";
-
 // What the streams of one process need to tell the trace.
 struct Tap {
   sim::Process& process;
   runtime::SecureNetwork& network;
   const std::map<IpAddress, std::string>& machine_names;
+  const SimulatedTlsOptions& options;
 };
 
 class TappedStream final : public Stream {
@@ -85,7 +83,9 @@ class TappedListener final : public runtime::Listener {
 
   Result<std::unique_ptr<Stream>> Accept(Context& ctx) override {
     RMQ_TRY(auto stream, inner_->Accept(ctx));
-    return std::make_unique<TappedStream>(tap_, std::move(stream), /*accepted=*/true);
+    stream = std::make_unique<TappedStream>(tap_, std::move(stream), /*accepted=*/true);
+    if (!tap_.options.decorate) return stream;
+    return tap_.options.decorate(tap_.process, ctx.executor(), std::move(stream));
   }
   [[nodiscard]] Endpoint local() const override { return inner_->local(); }
 
@@ -110,6 +110,7 @@ class TappedRuntime final : public runtime::ForwardingRuntime, public runtime::S
   Result<std::unique_ptr<Stream>> DialFor(Context& ctx, Protocol protocol,
                                           std::string_view address) override {
     RMQ_TRY(auto stream, tap_.network.DialFor(ctx, protocol, address));
+    if (!tap_.options.encrypts_all) return stream;
     return std::make_unique<TappedStream>(tap_, std::move(stream), /*accepted=*/false);
   }
 
@@ -137,10 +138,13 @@ class TappedRuntime final : public runtime::ForwardingRuntime, public runtime::S
 
 }  // namespace
 
-SimulatedTls::SimulatedTls(sim::Simulation& sim)
-    : openssl_(sim.draws()),
-      identity_(tls::MakeIdentity("sim", sim.runtime().clock().WallNow()).value()),
-      settings_{.replication_mode = tls::Mode::kEnforcing, .use_tls = true} {
+SimulatedTls::SimulatedTls(sim::Simulation& sim, SimulatedTlsOptions options)
+    : options_(std::move(options)),
+      openssl_(sim.draws()),
+      identity_(tls::MakeIdentity(options_.host, sim.runtime().clock().WallNow()).value()),
+      settings_{
+          .replication_mode = options_.encrypts_all ? tls::Mode::kEnforcing : tls::Mode::kDisabled,
+          .use_tls = options_.encrypts_all} {
   settings_.server.certificate = {"tls.server.certPath", kCertificateFile};
   settings_.server.key = {"tls.server.keyPath", kKeyFile};
   settings_.client.authorities = {"tls.client.trustCertPath", kCertificateFile};
@@ -162,8 +166,8 @@ void SimulatedTls::RunMain(Context& ctx, sim::Process& process, sim::Process::Ma
   const bool serves =
       name == "broker" || name == "namesrv" || name == "filtersrv" || name == "controller";
   const auto body = [&](runtime::Runtime& secured) -> Result<void> {
-    TappedRuntime tapped(secured,
-                         {process, *runtime::SecureNetwork::Of(secured.network()), machine_names_});
+    TappedRuntime tapped(secured, {process, *runtime::SecureNetwork::Of(secured.network()),
+                                   machine_names_, options_});
     main(ctx, tapped);
     return {};
   };

@@ -1,0 +1,72 @@
+// FaultLog has the faults of a served run, in the order in which they struck. A report names the
+// cause of a duplicate by its number here.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "serve/setup.h"
+#include "sim/simulation.h"
+
+namespace rmq::simtest {
+
+inline double InSeconds(nanoseconds duration) {
+  return std::chrono::duration<double>(duration).count();
+}
+
+struct Fault {
+  int number = 0;  // from 1 on
+  FaultKind kind = FaultKind::kKillLeader;
+  std::string on;  // machines, or a message
+  Tick at;
+  nanoseconds lasts{0};
+
+  // "fault 3 (kill-leader, broker-a-1, at 21.500 s)"
+  [[nodiscard]] std::string ToString() const {
+    return fmt::format("fault {} ({}, {}, at {:.3f} s)", number, NameOf(kind), on,
+                       InSeconds(at - Tick{}));
+  }
+};
+
+class FaultLog {
+ public:
+  // `watcher` hears of each fault at once. It may be empty.
+  FaultLog(sim::Simulation& sim, std::function<void(const Fault&)> watcher)
+      : sim_(sim), watcher_(std::move(watcher)) {}
+
+  // Returns its number.
+  int Add(FaultKind kind, std::string on, nanoseconds lasts = {}) {
+    const int number = static_cast<int>(faults_.size()) + 1;
+    faults_.push_back({number, kind, std::move(on), sim_.Now(), lasts});
+    // The timeline reads this form.
+    RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}{}", NameOf(kind),
+            faults_.back().on,
+            lasts.count() == 0 ? "" : fmt::format(", {:.3f} s", InSeconds(lasts)));
+    if (watcher_) watcher_(faults_.back());
+    return number;
+  }
+
+  // The number of the last fault that was at work between the two times; 0: none. A lost ack
+  // concerns its own messages alone, so it is left out.
+  [[nodiscard]] int LastBetween(Tick from, Tick until) const {
+    for (size_t i = faults_.size(); i-- > 0;) {
+      const Fault& fault = faults_[i];
+      if (fault.kind != FaultKind::kLoseAck && fault.at <= until &&
+          fault.at + fault.lasts >= from) {
+        return fault.number;
+      }
+    }
+    return 0;
+  }
+  [[nodiscard]] const std::vector<Fault>& all() const { return faults_; }
+
+ private:
+  sim::Simulation& sim_;
+  const std::function<void(const Fault&)> watcher_;
+  std::vector<Fault> faults_;
+};
+
+}  // namespace rmq::simtest

@@ -1,0 +1,325 @@
+#include "serve/request_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/text.h"
+#include "wire/base64.h"
+#include "wire/heartbeat_data.h"
+#include "wire/json_bean.h"
+#include "wire/light_queues.h"
+#include "wire/message_batch.h"
+#include "wire/message_id.h"
+#include "wire/message_properties.h"
+#include "wire/pop_headers.h"
+#include "wire/pull_headers.h"
+#include "wire/send_headers.h"
+
+namespace rmq::simtest {
+namespace {
+
+using wire::RemotingCommand;
+using wire::RequestCode;
+
+// mqadmin and dashboards read messages in this group.
+constexpr std::string_view kToolsGroup = "TOOLS_CONSUMER";
+
+std::string TextField(const RemotingCommand& command, std::string_view name) {
+  return std::string(command.ext_fields.Find(name).value_or(""));
+}
+
+int64_t NumberField(const RemotingCommand& command, std::string_view name) {
+  const std::string_view text = command.ext_fields.Find(name).value_or("");
+  int64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+bool IsPull(RequestCode code) {
+  return code == RequestCode::kPullMessage || code == RequestCode::kLitePullMessage;
+}
+
+bool IsPop(RequestCode code) {
+  return code == RequestCode::kPopMessage || code == RequestCode::kPopLiteMessage;
+}
+
+bool IsAck(RequestCode code) {
+  return code == RequestCode::kAckMessage || code == RequestCode::kBatchAckMessage;
+}
+
+bool MayUndoAcks(RequestCode code) {
+  using enum RequestCode;
+  return std::ranges::count(
+             std::array{kInvokeBrokerToResetOffset, kCloneGroupOffset, kSeedConsumerOffsets,
+                        kDeleteSubscriptionGroup, kDeleteSubscriptionGroupList,
+                        kDeleteTopicInBroker, kDeleteTopicInBrokerList, kLiteSubscriptionCtl},
+             code) > 0;
+}
+
+bool WantsAll(std::string_view subscription) {
+  return subscription.empty() || subscription == "*";
+}
+
+// Takes the first trap that a request about `topic` springs.
+std::optional<Trap> Spring(std::deque<Trap>& traps, std::string_view topic) {
+  for (auto trap = traps.begin(); trap != traps.end(); ++trap) {
+    if (!trap->topic.empty() && trap->topic != topic) continue;
+    if (trap->skips > 0) {
+      --trap->skips;
+      continue;
+    }
+    Trap sprung = std::move(*trap);
+    traps.erase(trap);
+    return sprung;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+RequestWatch::Fate RequestWatch::Requested(RemotingCommand& request) {
+  const RequestCode code = request.request_code();
+  Fate fate = Fate::kPasses;
+  Pending pending{.request = request, .began = traffic_.cluster.sim().Now()};
+  if (wire::IsSend(code)) {
+    SendRequested(pending);
+    pending.request = {.code = request.code};  // frees the body
+  } else if (IsPull(code)) {
+    fate = PullRequested(request);
+  } else if (IsAck(code)) {
+    if (!AckPasses(request)) return Fate::kDropped;
+  } else if (code == RequestCode::kUpdateConsumerOffset) {
+    const bool passes = CommitPasses(QueueOf(request), NumberField(request, "commitOffset"));
+    return passes ? Fate::kPasses : Fate::kDropped;
+  } else if (code == RequestCode::kQueryConsumerOffset) {
+    traffic_.lost_commits.erase(QueueOf(request));
+  } else if (code == RequestCode::kConsumerSendMsgBack) {
+    traffic_.ledger.SentBack(TextField(request, "group"), broker_, NumberField(request, "offset"));
+  } else if (code == RequestCode::kChangeMessageInvisibleTime) {
+    for (const auto& [queue, offset] : LeasesOf(request)) {
+      if (Consumption* popped = traffic_.ledger.Popped(queue, offset)) popped->wants_retry = true;
+    }
+  } else if (code == RequestCode::kHeartBeat) {
+    HeartbeatRequested(request);
+  } else if (MayUndoAcks(code)) {
+    traffic_.ledger.ExpectReset();
+  }
+  const bool needs_answer = wire::IsSend(code) || IsPull(code) || IsPop(code) || IsAck(code);
+  if (needs_answer && !request.IsOneway()) {
+    pending_.insert_or_assign(request.opaque, std::move(pending));
+  }
+  return fate;
+}
+
+void RequestWatch::SendRequested(Pending& pending) {
+  const RemotingCommand& request = pending.request;
+  const auto header = wire::ViewSendMessageHeader(request);
+  if (!header.has_value()) return;
+  const auto add = [&](std::string_view properties, Slice body) {
+    TrackedMessage* const message = traffic_.ledger.Sent(header->topic, properties, body);
+    if (message != nullptr) message->is_oneway = request.IsOneway();
+    pending.sent.push_back({message, std::string(RecordId(properties, AsText(body)))});
+  };
+  if (header->batch) {
+    wire::BatchReader batch(request.body.view());
+    while (const auto record = batch.Next().value_or(std::nullopt)) {
+      add(record->properties, record->body);
+    }
+  } else {
+    add(header->properties, request.body.view());
+  }
+  const bool is_tracked = !pending.sent.empty() && pending.sent.front().message != nullptr;
+  if (!is_tracked || request.IsOneway() || doomed_.has_value()) return;
+  if (auto trap = Spring(traffic_.send_traps, header->topic)) {
+    doomed_ = Doomed{.opaque = request.opaque, .trap = *std::move(trap)};
+  }
+}
+
+RequestWatch::Fate RequestWatch::PullRequested(RemotingCommand& request) {
+  const GroupQueue queue = QueueOf(request);
+  const int64_t flags = NumberField(request, "sysFlag");
+  if ((flags & wire::kPullHasSubscriptionFlag) != 0) {
+    traffic_.filters[{queue.group, queue.topic}] |= !WantsAll(TextField(request, "subscription"));
+  }
+  if ((flags & wire::kPullCommitsFlag) == 0 ||
+      CommitPasses(queue, NumberField(request, "commitOffset"))) {
+    return Fate::kPasses;
+  }
+  request.ext_fields.Set("sysFlag", flags & ~int64_t{wire::kPullCommitsFlag});
+  return Fate::kChanged;
+}
+
+bool RequestWatch::CommitPasses(const GroupQueue& queue, int64_t offset) {
+  const Tick now = traffic_.cluster.sim().Now();
+  auto& lost = traffic_.lost_commits;
+  std::erase_if(lost, [now](const auto& one) { return one.second.until <= now; });
+  if (!lost.contains(queue) && traffic_.ledger.HasPulledBefore(queue, offset)) {
+    if (const auto trap = Spring(traffic_.ack_traps, queue.topic)) {
+      const std::string on = fmt::format("commits of {} in {}/{}/{}", queue.group,
+                                         Cluster::BrokerName(broker_), queue.topic, queue.queue_id);
+      lost[queue] = {traffic_.faults.Add(FaultKind::kLoseAck, on, trap->lasts), now + trap->lasts};
+    }
+  }
+  const int fault = lost.contains(queue) ? lost.at(queue).fault : 0;
+  traffic_.ledger.Committed(queue, offset, fault);
+  return fault == 0;
+}
+
+bool RequestWatch::AckPasses(const RemotingCommand& request) {
+  if (traffic_.ack_traps.empty()) return true;
+  const std::vector<Leased> leases = LeasesOf(request);
+  if (leases.empty()) return true;
+  const GroupQueue& queue = leases.front().queue;
+  const std::string_view topic =
+      wire::IsLiteQueue(queue.topic) ? wire::ParentOfLiteQueue(queue.topic) : queue.topic;
+  if (!Spring(traffic_.ack_traps, topic).has_value()) return true;
+  const int fault = traffic_.faults.Add(
+      FaultKind::kLoseAck,
+      fmt::format("ack of {} in {}/{}/{} at offset {}", queue.group, Cluster::BrokerName(broker_),
+                  queue.topic, queue.queue_id, leases.front().offset));
+  for (const Leased& lease : leases) {
+    if (Consumption* popped = traffic_.ledger.Popped(lease.queue, lease.offset)) {
+      popped->lost_ack = fault;
+    }
+  }
+  return false;
+}
+
+void RequestWatch::HeartbeatRequested(const RemotingCommand& request) {
+  const auto heartbeat = wire::FromJson<wire::HeartbeatData>(request.body);
+  if (!heartbeat.has_value()) return;
+  client_id_ = heartbeat->client_id;
+  for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
+    if (consumer.message_model == wire::MessageModel::kBroadcasting) {
+      traffic_.broadcasting_groups.insert(consumer.group_name);
+    }
+    for (const wire::SubscriptionData& wanted : consumer.subscription_data_set) {
+      traffic_.filters[{consumer.group_name, wanted.topic}] |= !WantsAll(wanted.sub_string);
+    }
+  }
+}
+
+void RequestWatch::Answered(const RemotingCommand& answer, bool is_lost) {
+  const auto found = pending_.extract(answer.opaque);
+  if (found.empty()) return;
+  const Pending& pending = found.mapped();
+  const RequestCode code = pending.request.request_code();
+  const bool succeeded = answer.response_code() == wire::ResponseCode::kSuccess;
+  if (wire::IsSend(code)) {
+    if (succeeded) SendAnswered(pending, answer, is_lost);
+    if (doomed_.has_value() && doomed_->opaque == answer.opaque) StrikeDoomed(succeeded);
+  } else if (IsAck(code) && succeeded) {
+    for (const auto& [queue, offset] : LeasesOf(pending.request)) {
+      // A batch succeeds as a whole, also if some of its handles are stale.
+      traffic_.ledger.PopAcknowledged(queue, offset, code == RequestCode::kAckMessage);
+    }
+  } else if (succeeded && !is_lost) {
+    MessagesAnswered(pending, answer);
+  }
+}
+
+void RequestWatch::SendAnswered(const Pending& pending, const RemotingCommand& answer,
+                                bool is_lost) {
+  std::string_view ids = answer.ext_fields.Find("msgId").value_or("");
+  for (const auto& [message, record_id] : pending.sent) {
+    const auto id = wire::OffsetMessageId::Parse(TakePart(ids, ','));
+    if (message == nullptr || !id.has_value()) continue;
+    if (!is_lost) {
+      traffic_.ledger.SendAcknowledged(*message, broker_, id->physical_offset.value, record_id,
+                                       pending.began);
+    } else if (doomed_.has_value()) {
+      doomed_->unanswered.push_back(message);
+    } else {
+      message->lost_answer = last_fault_;
+    }
+  }
+}
+
+// The connection breaks in any case, because other answers may have been swallowed meanwhile.
+void RequestWatch::StrikeDoomed(bool is_stored) {
+  Doomed doomed = *std::exchange(doomed_, std::nullopt);
+  std::string on = "a send that was refused";
+  if (is_stored && !doomed.unanswered.empty()) {
+    const TrackedMessage& message = *doomed.unanswered.back();
+    on = fmt::format("message {:?} of {}", message.id, message.topic);
+  } else {
+    traffic_.send_traps.push_front(std::move(doomed.trap));
+  }
+  last_fault_ = traffic_.faults.Add(FaultKind::kLoseSendAnswer, std::move(on));
+  for (TrackedMessage* message : doomed.unanswered) message->lost_answer = last_fault_;
+}
+
+void RequestWatch::MessagesAnswered(const Pending& pending, const RemotingCommand& answer) {
+  const RequestCode code = pending.request.request_code();
+  const GroupQueue asked = QueueOf(pending.request);
+  if (asked.group == kToolsGroup) return;
+  GroupQueue queue = asked;
+  auto way = IsPop(code) ? MessageLedger::Way::kPop : MessageLedger::Way::kPull;
+  if (IsPull(code) && traffic_.broadcasting_groups.contains(queue.group)) {
+    way = MessageLedger::Way::kBroadcast;
+    queue.group += fmt::format(" at {:?}", client_id_);
+  }
+  std::vector<int64_t> offsets;
+  for (Slice rest = answer.body.view(); !rest.empty();) {
+    const auto record = wire::DecodeStoredMessage(rest);
+    if (!record.has_value()) {
+      return traffic_.cluster.oracle().Report(
+          "I2", fmt::format("group {} got bytes that are no message: {}", queue.group,
+                            record.error().message()));
+    }
+    rest = rest.subspan(record->total_size);
+    if (IsPop(code)) queue.queue_id = record->queue_id;
+    if (code == RequestCode::kPopLiteMessage) {
+      const wire::PropertiesView properties(record->properties);
+      queue.topic =
+          wire::LiteQueueName(asked.topic, properties.Find(wire::kPropertyLiteTopic).value_or(""));
+    }
+    traffic_.ledger.Delivered(queue, way, *record, pending.began);
+    if (record->topic == asked.topic) offsets.push_back(record->queue_offset.value);
+  }
+  if (IsPull(code)) CheckNothingIsSkipped(asked, offsets, answer);
+}
+
+void RequestWatch::CheckNothingIsSkipped(const GroupQueue& queue,
+                                         const std::vector<int64_t>& offsets,
+                                         const RemotingCommand& answer) {
+  const auto has_filter = traffic_.filters.find({queue.group, queue.topic});
+  if (offsets.empty() || has_filter == traffic_.filters.end() || has_filter->second) return;
+  const int64_t next = NumberField(answer, "nextBeginOffset");
+  if (next - offsets.front() == std::ssize(offsets)) return;
+  traffic_.cluster.oracle().Report(
+      "I6",
+      fmt::format("group {} got {} messages of {}/{} from offset {} on, and goes on at {}",
+                  queue.group, offsets.size(), queue.topic, queue.queue_id, offsets.front(), next));
+}
+
+GroupQueue RequestWatch::QueueOf(const RemotingCommand& request) const {
+  const std::string topic = TextField(request, "topic");
+  const std::string lite_topic = TextField(request, "liteTopic");
+  return {.broker = broker_,
+          .group = TextField(request, "consumerGroup"),
+          .topic = lite_topic.empty() ? topic : wire::LiteQueueName(topic, lite_topic),
+          .queue_id = static_cast<int32_t>(NumberField(request, "queueId"))};
+}
+
+std::vector<RequestWatch::Leased> RequestWatch::LeasesOf(const RemotingCommand& request) const {
+  if (request.request_code() != RequestCode::kBatchAckMessage) {
+    return {{QueueOf(request), NumberField(request, "offset")}};
+  }
+  std::vector<Leased> leases;
+  const auto batch = wire::FromJson<wire::BatchAckMessageRequestBody>(request.body);
+  if (!batch.has_value()) return leases;
+  for (const wire::BatchAck& ack : batch->acks) {
+    const std::string bits = wire::FromBase64(ack.bits).value_or("");
+    for (size_t bit = 0; bit < 8 * bits.size(); ++bit) {
+      if ((static_cast<uint8_t>(bits[bit / 8]) >> (bit % 8) & 1U) == 0) continue;
+      leases.push_back({{broker_, ack.consumer_group, ack.topic, ack.queue_id},
+                        static_cast<int64_t>(static_cast<uint64_t>(ack.start_offset) + bit)});
+    }
+  }
+  return leases;
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,98 @@
+// A RequestWatch reads the requests and answers of one connection to a broker. It tells the
+// MessageLedger what they mean, and carries out the faults that lose one of them. SERVE-7, SERVE-8.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "serve/message_ledger.h"
+#include "wire/remoting_command.h"
+
+namespace rmq::simtest {
+
+// A fault that waits for a request.
+struct Trap {
+  std::string topic;     // empty: any
+  uint64_t skips = 0;    // so many requests pass first
+  nanoseconds lasts{0};  // for lost commits
+  bool is_random = false;
+};
+
+// What the watches of all connections share.
+struct Traffic {
+  MessageLedger& ledger;
+  FaultLog& faults;
+  Cluster& cluster;
+
+  std::deque<Trap> send_traps = {};
+  std::deque<Trap> ack_traps = {};
+  struct LostCommits {
+    int fault = 0;
+    Tick until;
+  };
+  std::map<GroupQueue, LostCommits> lost_commits = {};
+  std::set<std::string> broadcasting_groups = {};
+  // By group and topic: whether any subscription so far has had a filter.
+  std::map<std::pair<std::string, std::string>, bool> filters = {};
+};
+
+class RequestWatch {
+ public:
+  enum class Fate : uint8_t { kPasses, kChanged, kDropped };
+
+  RequestWatch(Traffic& traffic, int broker) : traffic_(traffic), broker_(broker) {}
+
+  Fate Requested(wire::RemotingCommand& request);
+  // `is_lost`: the client does not get it.
+  void Answered(const wire::RemotingCommand& answer, bool is_lost);
+  // True from the request whose answer is to be lost until that answer.
+  [[nodiscard]] bool loses_answers() const { return doomed_.has_value(); }
+
+ private:
+  struct SentMessage {
+    TrackedMessage* message = nullptr;  // may be null
+    std::string record_id;
+  };
+  struct Pending {
+    wire::RemotingCommand request;
+    Tick began;
+    std::vector<SentMessage> sent;
+  };
+  struct Doomed {
+    int32_t opaque = 0;
+    Trap trap;
+    std::vector<TrackedMessage*> unanswered;  // whose answers were lost since that request
+  };
+  struct Leased {
+    GroupQueue queue;
+    int64_t offset = 0;
+  };
+
+  void SendRequested(Pending& pending);
+  Fate PullRequested(wire::RemotingCommand& request);
+  // False: the commit is lost.
+  bool CommitPasses(const GroupQueue& queue, int64_t offset);
+  bool AckPasses(const wire::RemotingCommand& request);
+  void HeartbeatRequested(const wire::RemotingCommand& request);
+  void SendAnswered(const Pending& pending, const wire::RemotingCommand& answer, bool is_lost);
+  void MessagesAnswered(const Pending& pending, const wire::RemotingCommand& answer);
+  void CheckNothingIsSkipped(const GroupQueue& queue, const std::vector<int64_t>& offsets,
+                             const wire::RemotingCommand& answer);
+  void StrikeDoomed(bool is_stored);
+  // The messages that an ack, a batch of acks or a change of the invisible time names.
+  [[nodiscard]] std::vector<Leased> LeasesOf(const wire::RemotingCommand& request) const;
+  [[nodiscard]] GroupQueue QueueOf(const wire::RemotingCommand& request) const;
+
+  Traffic& traffic_;
+  const int broker_;
+  std::string client_id_;
+  std::map<int32_t, Pending> pending_;  // by opaque
+  std::optional<Doomed> doomed_;
+  int last_fault_ = 0;  // that has lost an answer of this connection
+};
+
+}  // namespace rmq::simtest

@@ -1,0 +1,75 @@
+// ServedFaults carries out the faults of a served run, on demand and at random, and restarts the
+// servers as a supervisor would. SERVE-5 to SERVE-8.
+//
+// Called from fibers of the test process.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/client_instance.h"
+#include "harness/cluster/fleet.h"
+#include "runtime/gate.h"
+#include "runtime/mutex.h"
+#include "serve/request_watch.h"
+
+namespace rmq::simtest {
+
+struct FaultRequest {
+  FaultKind kind = FaultKind::kKillLeader;
+  // A group, which stands for its leader; a broker's machine; or "all". Empty: the first group.
+  std::string on;
+  nanoseconds lasts{0};
+  std::string topic;  // of a lost answer or ack; empty: any
+};
+
+class ServedFaults {
+ public:
+  ServedFaults(Traffic& traffic, Fleet& proxies, sim::Machine& clients,
+               client::ClientInstance& admin);
+
+  // Random faults come from the first send on.
+  void Start(Context& ctx, const Setup& setup);
+  // Says what it has done. kNotFound: no such target. kUnavailable: the target has no leader, or
+  // has that fault already. kResourceExhausted: too many faults wait for a request.
+  Result<std::string> Inject(Context& ctx, const FaultRequest& request);
+  // Ends all faults, and no random one comes any more. Returns when the cluster has settled.
+  void Heal(Context& ctx);
+  // Waits until each group follows one master: I15 if it does not in time.
+  void AwaitSettled(Context& ctx);
+  // Waits until the route of each group without a fault names a master that serves.
+  Result<void> AwaitLeaders(Context& ctx);
+  // After it no server is restarted.
+  void Close(Context& ctx) { gate_.Close(ctx); }
+
+ private:
+  Result<int> AwaitLeader(Context& ctx, int broker);
+  Result<std::vector<int>> NodesNamed(Context& ctx, const std::string& name);
+  Result<std::string> SetTrap(FaultKind kind, Trap trap);
+  Result<std::string> KillProxy(Context& ctx, nanoseconds lasts);
+  void Begin(FaultKind kind, int node, nanoseconds lasts);
+  void End(FaultKind kind, int node);
+  // Calls `end` after `lasts`, or at the next Heal.
+  void EndLater(Context& ctx, nanoseconds lasts, UniqueFunction<void()> end);
+  [[nodiscard]] sim::Simulation::Machines AllBut(int node) const;
+  void Supervise(Context& ctx);
+  Result<void> StrikeMachines(Context& ctx, const std::vector<FaultKind>& kinds,
+                              nanoseconds interval);
+  Result<void> SetTraps(Context& ctx, FaultKind kind, nanoseconds interval);
+  std::deque<Trap>& TrapsOf(FaultKind kind);
+
+  Traffic& traffic_;
+  Cluster& cluster_;
+  sim::Simulation& sim_;
+  Fleet& proxies_;
+  sim::Machine& clients_;
+  client::ClientInstance& admin_;
+  std::map<int, FaultKind> struck_;  // by node
+  int running_faults_ = 0;
+  runtime::Condition healed_;
+  runtime::Cancellation no_random_faults_;
+  runtime::Gate gate_;
+};
+
+}  // namespace rmq::simtest

@@ -1,0 +1,80 @@
+// Setup is all that determines a served run, apart from what its clients send. A recording begins
+// with it. Rules: spec/sim/serve.md.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+
+namespace rmq::simtest {
+
+enum class Replication : uint8_t { kDLedger, kController, kMasterSlave, kNone };
+constexpr auto JsonNames(Replication /*unused*/) {
+  return std::to_array<std::string_view>({"dledger", "controller", "master-slave", "none"});
+}
+
+enum class FaultKind : uint8_t {
+  kKillLeader,
+  kKillProxy,
+  kPartition,
+  kPause,
+  kLoseSendAnswer,
+  kLoseAck,
+  kFillDisk,
+  kPowerCut,
+};
+constexpr auto JsonNames(FaultKind /*unused*/) {
+  return std::to_array<std::string_view>({"kill-leader", "kill-proxy", "partition", "pause",
+                                          "lose-send-answer", "lose-ack", "fill-disk",
+                                          "power-cut"});
+}
+constexpr std::string_view NameOf(FaultKind kind) {
+  return JsonNames(kind).at(static_cast<size_t>(kind));
+}
+
+// The servers start this long before the clients come, at full speed.
+inline constexpr seconds kStartUp{10};
+inline constexpr int32_t kMostGroups = 4;
+
+struct Setup {
+  int64_t seed = 1;
+  int64_t start_ms = 0;  // the wall clock at the begin of the simulation
+  int32_t groups = 1;
+  Replication replication = Replication::kDLedger;
+  std::vector<FaultKind> faults;  // those that come at random
+  int64_t fault_interval_ms = 10'000;
+  std::map<std::string, std::string> broker_keys;
+
+  int32_t name_server_port = 9876;
+  int32_t grpc_port = 8081;
+  int32_t proxy_remoting_port = 8080;
+  int32_t control_port = 8090;
+  std::vector<int32_t> broker_ports;  // by node of the Cluster
+
+  [[nodiscard]] int members() const {
+    return replication == Replication::kDLedger ? 3 : replication == Replication::kNone ? 1 : 2;
+  }
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("seed", seed);
+    v.Field("startMillis", start_ms);
+    v.Field("groups", groups);
+    v.Field("replication", replication);
+    v.Field("faults", faults);
+    v.Field("faultIntervalMillis", fault_interval_ms);
+    v.Field("brokerKeys", broker_keys);
+    v.Field("nameServerPort", name_server_port);
+    v.Field("grpcPort", grpc_port);
+    v.Field("proxyRemotingPort", proxy_remoting_port);
+    v.Field("controlPort", control_port);
+    v.Field("brokerPorts", broker_ports);
+  }
+};
+
+}  // namespace rmq::simtest
