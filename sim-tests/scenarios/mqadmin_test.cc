@@ -148,7 +148,7 @@ SIM_TEST(MqadminBrokers, HaStatusFailsUntilTheRouteNamesTheLeader) {
     sim.Partition({&three.group().machine(member)}, {&three.name_servers().name_server_machine(0)});
   }
   three.group().StartAll();
-  three.SleepFor(seconds(40));
+  three.SleepFor(seconds(8));
   EXPECT_EQ(status().err,
             "mqadmin haStatus: broker-a has a master that its route does not name yet\n");
   sim.Heal();

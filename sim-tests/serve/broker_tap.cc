@@ -52,6 +52,7 @@ class BrokerTap final : public runtime::Stream {
       const std::string others =
           requests_.Add(AsText(into.first(count)), [this](const Bytes& frame) { Pass(frame); });
       passed_ += others;
+      if (!others.empty()) watch_.LoseTrack();
     }
     const size_t count = std::min(passed_.size(), into.size());
     std::memcpy(into.data(), passed_.data(), count);

@@ -13,6 +13,10 @@ namespace {
 constexpr std::string_view kFaultsPath = "/faults/";
 constexpr hours kLongestFault{1};
 constexpr seconds kLongestPause{60};  // Heal can't end one.
+// SERVE-19. A jump costs nothing, but ends each silent connection and each leadership.
+constexpr seconds kLongestHurry{60};
+// Followers apply all that is committed first. Else a new leader's leases would miss the jump.
+constexpr seconds kHurryBeforeJump{5};
 // The timeouts that a jump of time has made due take effect within this time.
 constexpr milliseconds kTimeToNoticeJump{200};
 
@@ -64,15 +68,15 @@ http::Response ControlApi::Handle(Context& ctx, const http::Request& request) {
     return FieldResponse(403, "error", "requests of web pages are refused");
   }
   const std::string& path = request.path;
-  constexpr auto kKinds = JsonNames(FaultKind{});
-  const auto* const kind = path.starts_with(kFaultsPath)
-                               ? std::ranges::find(kKinds, path.substr(kFaultsPath.size()))
-                               : kKinds.end();
-  if (kind == kKinds.end() && path != "/heal" && path != "/advance" && path != "/report") {
+  const auto names = RandomFaultNames();
+  const auto kind = path.starts_with(kFaultsPath)
+                        ? std::ranges::find(names, path.substr(kFaultsPath.size()))
+                        : names.end();
+  if (kind == names.end() && path != "/heal" && path != "/advance" && path != "/report") {
     return FieldResponse(404, "error",
                          fmt::format("there are GET /report, POST /heal, POST /advance, and POST "
                                      "/faults/KIND with the kinds {}",
-                                     fmt::join(kKinds, ", ")));
+                                     fmt::join(names, ", ")));
   }
   if (const std::string method = path == "/report" ? "GET" : "POST"; request.method != method) {
     http::Response refusal = FieldResponse(405, "error", fmt::format("{} takes {}", path, method));
@@ -81,8 +85,8 @@ http::Response ControlApi::Handle(Context& ctx, const http::Request& request) {
   }
   if (path == "/heal") return ResponseOf(Heal(ctx, request));
   if (path == "/advance") return ResponseOf(Advance(ctx, request));
-  if (kind != kKinds.end()) {
-    return ResponseOf(InjectFault(ctx, static_cast<FaultKind>(kind - kKinds.begin()), request));
+  if (kind != names.end()) {
+    return ResponseOf(InjectFault(ctx, static_cast<FaultKind>(kind - names.begin()), request));
   }
   Results results;
   report_().PutInto(results);
@@ -117,8 +121,13 @@ Result<std::string> ControlApi::Advance(Context& ctx, const http::Request& reque
   RMQ_TRY(CheckParameters(request, {"seconds"}));
   RMQ_TRY(const nanoseconds duration, SecondsOf(request, "", kLongestAdvance - advanced_));
   advanced_ += duration;
-  gateway_.Skip(duration);
-  RMQ_TRY(ctx.SleepFor(kTimeToNoticeJump));
+  log_.Add(FaultKind::kAdvance, "all clocks", duration);
+  const nanoseconds hurried = duration <= kLongestHurry ? duration : kHurryBeforeJump;
+  RMQ_TRY(gateway_.Hurry(ctx, hurried));
+  if (duration > hurried) {
+    gateway_.Skip(duration - hurried);
+    RMQ_TRY(ctx.SleepFor(kTimeToNoticeJump));
+  }
   RMQ_TRY(faults_.AwaitLeaders(ctx));
   return fmt::format("the cluster is {} s ahead", InSeconds(advanced_));
 }

@@ -14,8 +14,9 @@ namespace rmq::simtest {
 
 class ControlApi {
  public:
-  ControlApi(ServedFaults& faults, Gateway& gateway, std::function<ServedReport()> report)
-      : faults_(faults), gateway_(gateway), report_(std::move(report)) {}
+  ControlApi(ServedFaults& faults, FaultLog& log, Gateway& gateway,
+             std::function<ServedReport()> report)
+      : faults_(faults), log_(log), gateway_(gateway), report_(std::move(report)) {}
 
   // Each answer is a JSON object. That of a refusal has the field "error".
   http::Response Handle(Context& ctx, const http::Request& request);
@@ -26,6 +27,7 @@ class ControlApi {
   Result<std::string> Advance(Context& ctx, const http::Request& request);
 
   ServedFaults& faults_;
+  FaultLog& log_;
   Gateway& gateway_;
   const std::function<ServedReport()> report_;
   nanoseconds advanced_{0};

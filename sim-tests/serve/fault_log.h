@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <vector>
@@ -17,12 +18,25 @@ inline double InSeconds(nanoseconds duration) {
   return std::chrono::duration<double>(duration).count();
 }
 
+// Between a client and a group of brokers.
+struct Path {
+  int broker = 0;
+  bool has_proxy = false;
+};
+
 struct Fault {
   int number = 0;  // from 1 on
   FaultKind kind = FaultKind::kKillLeader;
   std::string on;  // machines, or a message
   Tick at;
   nanoseconds lasts{0};
+  int broker = -1;  // -1: it does not concern one group alone
+
+  // A lost ack concerns its own messages alone.
+  [[nodiscard]] bool Disturbs(const Path& path) const {
+    if (kind == FaultKind::kKillProxy) return path.has_proxy;
+    return kind != FaultKind::kLoseAck && (broker < 0 || broker == path.broker);
+  }
 
   // "fault 3 (kill-leader, broker-a-1, at 21.500 s)"
   [[nodiscard]] std::string ToString() const {
@@ -38,9 +52,9 @@ class FaultLog {
       : sim_(sim), watcher_(std::move(watcher)) {}
 
   // Returns its number.
-  int Add(FaultKind kind, std::string on, nanoseconds lasts = {}) {
+  int Add(FaultKind kind, std::string on, nanoseconds lasts = {}, int broker = -1) {
     const int number = static_cast<int>(faults_.size()) + 1;
-    faults_.push_back({number, kind, std::move(on), sim_.Now(), lasts});
+    faults_.push_back({number, kind, std::move(on), sim_.Now(), lasts, broker});
     // The timeline reads this form.
     RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}{}", NameOf(kind),
             faults_.back().on,
@@ -49,17 +63,12 @@ class FaultLog {
     return number;
   }
 
-  // The number of the last fault that was at work between the two times; 0: none. A lost ack
-  // concerns its own messages alone, so it is left out.
-  [[nodiscard]] int LastBetween(Tick from, Tick until) const {
-    for (size_t i = faults_.size(); i-- > 0;) {
-      const Fault& fault = faults_[i];
-      if (fault.kind != FaultKind::kLoseAck && fault.at <= until &&
-          fault.at + fault.lasts >= from) {
-        return fault.number;
-      }
-    }
-    return 0;
+  // The number of the last fault that has disturbed `path` between the two times; 0: none.
+  [[nodiscard]] int LastBetween(const Path& path, Tick from, Tick until) const {
+    const auto last = std::find_if(faults_.rbegin(), faults_.rend(), [&](const Fault& fault) {
+      return fault.Disturbs(path) && fault.at <= until && fault.at + fault.lasts >= from;
+    });
+    return last == faults_.rend() ? 0 : last->number;
   }
   [[nodiscard]] const std::vector<Fault>& all() const { return faults_; }
 

@@ -31,9 +31,14 @@ Input::Kind Gateway::AwaitStop(Context& ctx) {
   return kind;
 }
 
+Result<void> Gateway::Hurry(Context& ctx, nanoseconds duration) {
+  clients_.GetAhead(duration);
+  return ctx.SleepFor(duration);
+}
+
 void Gateway::Skip(nanoseconds duration) {
   sim_.scheduler().Skip(duration);
-  clients_.TimeSkipped(duration);
+  clients_.GetAhead(duration);
 }
 
 std::optional<Tick> Gateway::AwaitInput(Tick /*now*/, Tick next_event) {

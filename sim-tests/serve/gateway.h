@@ -22,7 +22,9 @@ class Gateway final : private sim::Outside {
   void Open();
   // Returns kStop or kStopAtLimit. All connections are reset then, and time runs at full speed.
   Input::Kind AwaitStop(Context& ctx);
-  // Time jumps, and goes on at the wall clock's pace from there.
+  // After both, time goes on at the wall clock's pace. Hurry lets it pass at full speed, and Skip
+  // makes it jump.
+  Result<void> Hurry(Context& ctx, nanoseconds duration);
   void Skip(nanoseconds duration);
 
   sim::Machine& machine() { return machine_; }

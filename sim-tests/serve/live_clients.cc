@@ -45,7 +45,9 @@ void ResetAtClose(const OwnedDescriptor& socket) {
 }  // namespace
 
 std::optional<Tick> LiveClients::AwaitInput(sim::Simulation& sim, Tick next_event) {
-  if (last_number_ > 0) longest_lag_ = std::max(longest_lag_, WallClock() - next_event);
+  const nanoseconds lag = WallClock() - next_event;
+  catches_up_ &= lag.count() > 0;
+  if (!catches_up_) longest_lag_ = std::max(longest_lag_, lag);
   while (inputs_.empty()) {
     const nanoseconds early = next_event - WallClock() - kLead;
     const bool is_due = early <= nanoseconds(0);
@@ -175,6 +177,11 @@ void LiveClients::Close(uint32_t connection, bool reset) {
 void LiveClients::Hold(uint32_t connection, bool held) {
   const auto found = sockets_.find(connection);
   if (found != sockets_.end()) found->second.is_held = held;
+}
+
+void LiveClients::GetAhead(nanoseconds duration) {
+  origin_ = origin_ + duration;
+  catches_up_ = true;
 }
 
 void LiveClients::CheckLimits() {

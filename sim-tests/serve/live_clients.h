@@ -41,11 +41,11 @@ class LiveClients final : public Clients {
   void Write(uint32_t connection, std::string_view bytes) override;
   void Close(uint32_t connection, bool reset) override;
   void Hold(uint32_t connection, bool held) override;
-  void TimeSkipped(nanoseconds duration) override { origin_ = origin_ + duration; }
+  void GetAhead(nanoseconds duration) override;
 
   // Why a limit has ended the run; empty if none has.
   [[nodiscard]] const std::string& reached_limit() const { return reached_limit_; }
-  // How far the simulation was behind the wall clock at worst, once a client had come.
+  // How far the simulation was behind the wall clock at worst.
   [[nodiscard]] nanoseconds longest_lag() const { return longest_lag_; }
   [[nodiscard]] uint32_t connection_count() const { return last_number_; }
 
@@ -78,6 +78,7 @@ class LiveClients final : public Clients {
   Clock::time_point stops_at_ = Clock::time_point::max();
   std::string reached_limit_;
   nanoseconds longest_lag_{0};
+  bool catches_up_ = true;  // with the start-up or with GetAhead, which is no lag
 };
 
 }  // namespace rmq::simtest

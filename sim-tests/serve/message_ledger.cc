@@ -24,12 +24,12 @@ std::string Describe(const TrackedMessage& message) {
 
 }  // namespace
 
-TrackedMessage* MessageLedger::Sent(std::string_view topic, std::string_view properties,
-                                    Slice body) {
+TrackedMessage* MessageLedger::Sent(const Path& path, std::string_view topic,
+                                    std::string_view properties, Slice body) {
   if (wire::IsSystemTopic(topic)) return nullptr;
   const std::pair key(std::string(PropertyOf(properties, wire::kPropertyUniqKey)),
                       sim::HashBytes(body));
-  has_sends_without_id_ |= key.first.empty();
+  has_unknown_messages_ |= key.first.empty();
   if (key.first.empty()) return nullptr;
   if (wire::IsRetryOrDlqTopic(topic)) {
     // A consumer sends a message back itself, perhaps with another compression or a new id.
@@ -59,8 +59,9 @@ TrackedMessage* MessageLedger::Sent(std::string_view topic, std::string_view pro
     message->resent_because =
         message->lost_answer != 0
             ? Reason{message->lost_answer, kAnswerWasLost}
-            : Reason{faults_.LastBetween(message->first_sent_at, now), kSentAgain};
+            : Reason{faults_.LastBetween(message->path, message->first_sent_at, now), kSentAgain};
   }
+  message->path = path;
   return message;
 }
 
@@ -113,11 +114,11 @@ bool MessageLedger::MayHaveLostSince(int broker, int cuts, bool is_acknowledged)
   return !is_promised && oracle_.WasCutSince(Cluster::BrokerName(broker), cuts);
 }
 
-void MessageLedger::Delivered(const GroupQueue& queue, Way way, const wire::StoredMessage& record,
-                              Tick began) {
+void MessageLedger::Delivered(const Path& path, const GroupQueue& queue, Way way,
+                              const wire::StoredMessage& record, Tick began) {
   if (wire::IsSystemTopic(record.topic)) return;
   const std::string id(PropertyOf(record.properties, wire::kPropertyUniqKey));
-  if (!has_sends_without_id_ && !by_id_.contains({id, sim::HashBytes(record.body)})) {
+  if (!has_unknown_messages_ && !by_id_.contains({id, sim::HashBytes(record.body)})) {
     return oracle_.Report("I2", fmt::format("group {} got {:?} of {}, which was never sent with "
                                             "that body",
                                             queue.group, id, record.topic));
@@ -133,7 +134,7 @@ void MessageLedger::Delivered(const GroupQueue& queue, Way way, const wire::Stor
   }
   consumption = {.deliveries = consumption.deliveries + 1,
                  .delivered_at = cluster_.sim().Now(),
-                 .broker = queue.broker,
+                 .path = path,
                  .log_offset = record.physical_offset.value,
                  .is_acknowledged = way == Way::kBroadcast || consumption.is_acknowledged,
                  .repeated_because = because};
@@ -151,7 +152,7 @@ void MessageLedger::Delivered(const GroupQueue& queue, Way way, const wire::Stor
 Reason MessageLedger::WhyRepeated(const TrackedMessage& message, const Consumption& consumption,
                                   int broker, const wire::StoredMessage& record) const {
   const bool is_other_copy =
-      broker != consumption.broker || record.physical_offset.value != consumption.log_offset;
+      broker != consumption.path.broker || record.physical_offset.value != consumption.log_offset;
   const bool is_retry = !PropertyOf(record.properties, wire::kPropertyRetryTopic).empty();
   if (is_other_copy && !is_retry && message.sends > 1) {
     return {message.resent_because.fault, "it was stored twice"};
@@ -160,7 +161,7 @@ Reason MessageLedger::WhyRepeated(const TrackedMessage& message, const Consumpti
   if (consumption.wants_retry || (is_other_copy && is_retry)) {
     return {0, "the consumer asked for a retry"};
   }
-  return {faults_.LastBetween(consumption.delivered_at, cluster_.sim().Now()),
+  return {faults_.LastBetween(consumption.path, consumption.delivered_at, cluster_.sim().Now()),
           consumption.is_acknowledged ? "the group went back to an earlier offset"
                                       : "the broker had no ack of it"};
 }
@@ -226,7 +227,7 @@ MessageLedger::Stored MessageLedger::ReadLogs(bool checks) {
     }
     if (checks) CheckPlaces(broker, log, stored);
   }
-  if (!checks || oracle_.cuts() > 0) return stored;
+  if (!checks || oracle_.cuts() > 0 || has_unknown_messages_) return stored;
   for (const TrackedMessage& message : messages_) {
     const auto copies = stored.copies.find(&message);
     if (copies == stored.copies.end() || copies->second.count <= message.sends) continue;

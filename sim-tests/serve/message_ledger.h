@@ -30,9 +30,9 @@ struct Reason {
 // What one consumer group has done with a message.
 struct Consumption {
   int deliveries = 0;
-  Tick delivered_at;  // the last time
-  int broker = 0;
-  int64_t log_offset = 0;  // of the copy that was delivered last
+  Tick delivered_at;       // the last time
+  Path path;               // of the last delivery
+  int64_t log_offset = 0;  // of its copy
   bool is_acknowledged = false;
   bool wants_retry = false;
   int lost_ack = 0;  // the fault that took an ack since the last delivery
@@ -45,6 +45,7 @@ struct TrackedMessage {
   std::string topic;
   std::string keys;
   Tick first_sent_at;
+  Path path;  // of its last send
   int sends = 0;
   bool is_acknowledged = false;
   bool is_oneway = false;
@@ -69,7 +70,8 @@ class MessageLedger {
 
   // --- producers ---
   // Null: the message has no id, is for a topic of the system, or is a consumer's retry.
-  TrackedMessage* Sent(std::string_view topic, std::string_view properties, Slice body);
+  TrackedMessage* Sent(const Path& path, std::string_view topic, std::string_view properties,
+                       Slice body);
   // SEND_OK was written for the request that came at `began`. `record_id`: see RecordId.
   void SendAcknowledged(TrackedMessage& message, int broker, int64_t log_offset,
                         std::string record_id, Tick began);
@@ -77,7 +79,8 @@ class MessageLedger {
   // --- consumers ---
   enum class Way : uint8_t { kPull, kPop, kBroadcast };
   // The answer to a request that came at `began` carries `record`.
-  void Delivered(const GroupQueue& queue, Way way, const wire::StoredMessage& record, Tick began);
+  void Delivered(const Path& path, const GroupQueue& queue, Way way,
+                 const wire::StoredMessage& record, Tick began);
   // A consumer that pulls has committed this offset, or tried to (`lost_by` is a fault's number).
   void Committed(const GroupQueue& queue, int64_t offset, int lost_by = 0);
   // Whether a commit of this offset would acknowledge a message.
@@ -89,6 +92,9 @@ class MessageLedger {
   void SentBack(const std::string& group, int broker, int64_t log_offset);
   // A request has come after which acknowledged messages may return.
   void ExpectReset() { expects_reset_ = true; }
+
+  // Some sends may have passed unseen.
+  void ExpectUnknownMessages() { has_unknown_messages_ = true; }
 
   // --- the logs ---
   struct Copies {
@@ -134,7 +140,7 @@ class MessageLedger {
   std::multimap<std::pair<std::string, uint64_t>, TrackedMessage*> by_id_;
   std::map<std::tuple<std::string, std::string, uint64_t>, TrackedMessage*> by_keys_;
   std::vector<const TrackedMessage*> overwritten_;  // acknowledged, and lost with an excuse
-  bool has_sends_without_id_ = false;
+  bool has_unknown_messages_ = false;
   bool expects_reset_ = false;
   std::map<std::pair<int, int64_t>, Place> places_;               // by broker and log offset
   std::map<GroupQueue, std::map<int64_t, Consumption*>> pulled_;  // and not committed

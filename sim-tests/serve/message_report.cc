@@ -5,7 +5,7 @@
 namespace rmq::simtest {
 namespace {
 
-// A fault that comes later is not taken for the cause of a missing answer or ack.
+// A fault that comes later is not taken for the cause of a missing answer.
 constexpr seconds kTimeToAnswer{3};
 
 int FirstPowerCutSince(const FaultLog& faults, Tick since) {
@@ -15,11 +15,10 @@ int FirstPowerCutSince(const FaultLog& faults, Tick since) {
   return cut == faults.all().end() ? 0 : cut->number;
 }
 
-Reason WhyNotAcknowledged(const Consumption& consumption, const FaultLog& faults) {
+Reason WhyNotAcknowledged(const Consumption& consumption) {
   if (consumption.lost_ack != 0) return {consumption.lost_ack, "its ack was lost"};
   if (consumption.wants_retry) return {0, "it waits for the retry that the consumer asked for"};
-  return {faults.LastBetween(consumption.delivered_at, consumption.delivered_at + kTimeToAnswer),
-          "no ack has reached the broker"};
+  return {0, "no ack or commit of it has reached the broker"};
 }
 
 void AddFindings(const TrackedMessage& message, const MessageLedger::Copies& copies, bool is_lost,
@@ -30,8 +29,9 @@ void AddFindings(const TrackedMessage& message, const MessageLedger::Copies& cop
   const Tick sent = message.first_sent_at;
   if (copies.count > 1) add(report.stored_twice, {}, copies.count, message.resent_because);
   if (copies.count > 0 && !message.is_acknowledged && !message.is_oneway) {
-    const int fault = message.lost_answer != 0 ? message.lost_answer
-                                               : faults.LastBetween(sent, sent + kTimeToAnswer);
+    const int fault = message.lost_answer != 0
+                          ? message.lost_answer
+                          : faults.LastBetween(message.path, sent, sent + kTimeToAnswer);
     add(report.stored_without_answer, {}, copies.count, {fault, "its send failed or timed out"});
   }
   if (copies.count > 0 && message.consumption.empty()) {
@@ -48,7 +48,7 @@ void AddFindings(const TrackedMessage& message, const MessageLedger::Copies& cop
     if (copies.dead_letters.contains(group)) {
       add(report.dead, group, count, {consumption.repeated_because.fault, "it has no retry left"});
     } else if (!consumption.is_acknowledged) {
-      add(report.never_acknowledged, group, count, WhyNotAcknowledged(consumption, faults));
+      add(report.never_acknowledged, group, count, WhyNotAcknowledged(consumption));
     }
   }
 }

@@ -96,7 +96,8 @@ RequestWatch::Fate RequestWatch::Requested(RemotingCommand& request) {
   } else if (code == RequestCode::kQueryConsumerOffset) {
     traffic_.lost_commits.erase(QueueOf(request));
   } else if (code == RequestCode::kConsumerSendMsgBack) {
-    traffic_.ledger.SentBack(TextField(request, "group"), broker_, NumberField(request, "offset"));
+    traffic_.ledger.SentBack(TextField(request, "group"), path_.broker,
+                             NumberField(request, "offset"));
   } else if (code == RequestCode::kChangeMessageInvisibleTime) {
     for (const auto& [queue, offset] : LeasesOf(request)) {
       if (Consumption* popped = traffic_.ledger.Popped(queue, offset)) popped->wants_retry = true;
@@ -118,7 +119,7 @@ void RequestWatch::SendRequested(Pending& pending) {
   const auto header = wire::ViewSendMessageHeader(request);
   if (!header.has_value()) return;
   const auto add = [&](std::string_view properties, Slice body) {
-    TrackedMessage* const message = traffic_.ledger.Sent(header->topic, properties, body);
+    TrackedMessage* const message = traffic_.ledger.Sent(path_, header->topic, properties, body);
     if (message != nullptr) message->is_oneway = request.IsOneway();
     pending.sent.push_back({message, std::string(RecordId(properties, AsText(body)))});
   };
@@ -157,8 +158,9 @@ bool RequestWatch::CommitPasses(const GroupQueue& queue, int64_t offset) {
   std::erase_if(lost, [now](const auto& one) { return one.second.until <= now; });
   if (!lost.contains(queue) && traffic_.ledger.HasPulledBefore(queue, offset)) {
     if (const auto trap = Spring(traffic_.ack_traps, queue.topic)) {
-      const std::string on = fmt::format("commits of {} in {}/{}/{}", queue.group,
-                                         Cluster::BrokerName(broker_), queue.topic, queue.queue_id);
+      const std::string on =
+          fmt::format("commits of {} in {}/{}/{}", queue.group, Cluster::BrokerName(path_.broker),
+                      queue.topic, queue.queue_id);
       lost[queue] = {traffic_.faults.Add(FaultKind::kLoseAck, on, trap->lasts), now + trap->lasts};
     }
   }
@@ -176,9 +178,9 @@ bool RequestWatch::AckPasses(const RemotingCommand& request) {
       wire::IsLiteQueue(queue.topic) ? wire::ParentOfLiteQueue(queue.topic) : queue.topic;
   if (!Spring(traffic_.ack_traps, topic).has_value()) return true;
   const int fault = traffic_.faults.Add(
-      FaultKind::kLoseAck,
-      fmt::format("ack of {} in {}/{}/{} at offset {}", queue.group, Cluster::BrokerName(broker_),
-                  queue.topic, queue.queue_id, leases.front().offset));
+      FaultKind::kLoseAck, fmt::format("ack of {} in {}/{}/{} at offset {}", queue.group,
+                                       Cluster::BrokerName(path_.broker), queue.topic,
+                                       queue.queue_id, leases.front().offset));
   for (const Leased& lease : leases) {
     if (Consumption* popped = traffic_.ledger.Popped(lease.queue, lease.offset)) {
       popped->lost_ack = fault;
@@ -227,7 +229,7 @@ void RequestWatch::SendAnswered(const Pending& pending, const RemotingCommand& a
     const auto id = wire::OffsetMessageId::Parse(TakePart(ids, ','));
     if (message == nullptr || !id.has_value()) continue;
     if (!is_lost) {
-      traffic_.ledger.SendAcknowledged(*message, broker_, id->physical_offset.value, record_id,
+      traffic_.ledger.SendAcknowledged(*message, path_.broker, id->physical_offset.value, record_id,
                                        pending.began);
     } else if (doomed_.has_value()) {
       doomed_->unanswered.push_back(message);
@@ -247,7 +249,7 @@ void RequestWatch::StrikeDoomed(bool is_stored) {
   } else {
     traffic_.send_traps.push_front(std::move(doomed.trap));
   }
-  last_fault_ = traffic_.faults.Add(FaultKind::kLoseSendAnswer, std::move(on));
+  last_fault_ = traffic_.faults.Add(FaultKind::kLoseSendAnswer, std::move(on), {}, path_.broker);
   for (TrackedMessage* message : doomed.unanswered) message->lost_answer = last_fault_;
 }
 
@@ -276,7 +278,7 @@ void RequestWatch::MessagesAnswered(const Pending& pending, const RemotingComman
       queue.topic =
           wire::LiteQueueName(asked.topic, properties.Find(wire::kPropertyLiteTopic).value_or(""));
     }
-    traffic_.ledger.Delivered(queue, way, *record, pending.began);
+    traffic_.ledger.Delivered(path_, queue, way, *record, pending.began);
     if (record->topic == asked.topic) offsets.push_back(record->queue_offset.value);
   }
   if (IsPull(code)) CheckNothingIsSkipped(asked, offsets, answer);
@@ -298,7 +300,7 @@ void RequestWatch::CheckNothingIsSkipped(const GroupQueue& queue,
 GroupQueue RequestWatch::QueueOf(const RemotingCommand& request) const {
   const std::string topic = TextField(request, "topic");
   const std::string lite_topic = TextField(request, "liteTopic");
-  return {.broker = broker_,
+  return {.broker = path_.broker,
           .group = TextField(request, "consumerGroup"),
           .topic = lite_topic.empty() ? topic : wire::LiteQueueName(topic, lite_topic),
           .queue_id = static_cast<int32_t>(NumberField(request, "queueId"))};
@@ -315,7 +317,7 @@ std::vector<RequestWatch::Leased> RequestWatch::LeasesOf(const RemotingCommand& 
     const std::string bits = wire::FromBase64(ack.bits).value_or("");
     for (size_t bit = 0; bit < 8 * bits.size(); ++bit) {
       if ((static_cast<uint8_t>(bits[bit / 8]) >> (bit % 8) & 1U) == 0) continue;
-      leases.push_back({{broker_, ack.consumer_group, ack.topic, ack.queue_id},
+      leases.push_back({{path_.broker, ack.consumer_group, ack.topic, ack.queue_id},
                         static_cast<int64_t>(static_cast<uint64_t>(ack.start_offset) + bit)});
     }
   }

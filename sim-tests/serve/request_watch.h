@@ -44,11 +44,13 @@ class RequestWatch {
  public:
   enum class Fate : uint8_t { kPasses, kChanged, kDropped };
 
-  RequestWatch(Traffic& traffic, int broker) : traffic_(traffic), broker_(broker) {}
+  RequestWatch(Traffic& traffic, Path path) : traffic_(traffic), path_(path) {}
 
   Fate Requested(wire::RemotingCommand& request);
   // `is_lost`: the client does not get it.
   void Answered(const wire::RemotingCommand& answer, bool is_lost);
+  // The connection has carried bytes that are no frame, so its further requests pass unseen.
+  void LoseTrack() { traffic_.ledger.ExpectUnknownMessages(); }
   // True from the request whose answer is to be lost until that answer.
   [[nodiscard]] bool loses_answers() const { return doomed_.has_value(); }
 
@@ -88,7 +90,7 @@ class RequestWatch {
   [[nodiscard]] GroupQueue QueueOf(const wire::RemotingCommand& request) const;
 
   Traffic& traffic_;
-  const int broker_;
+  const Path path_;
   std::string client_id_;
   std::map<int32_t, Pending> pending_;  // by opaque
   std::optional<Doomed> doomed_;

@@ -40,23 +40,23 @@ int RefuseToServe(std::string_view why) {
 }
 
 std::vector<FaultKind> TakeFaults(Arguments& arguments) {
-  constexpr auto kKinds = JsonNames(FaultKind{});
+  const auto names = RandomFaultNames();
   const std::string list = arguments.Take("faults").value_or("default");
   std::set<FaultKind> kinds;
   std::string_view rest = list;
   do {
     const std::string_view name = TakePart(rest, ',');
-    for (size_t i = 0; i < kKinds.size(); ++i) {
+    for (size_t i = 0; i < names.size(); ++i) {
       const auto kind = static_cast<FaultKind>(i);
       const bool is_default = kind != FaultKind::kFillDisk && kind != FaultKind::kPowerCut;
       if (name == NameOf(kind) || name == "all" || (name == "default" && is_default)) {
         kinds.insert(kind);
       }
     }
-    if (std::ranges::count(kKinds, name) == 0 && name != "all" && name != "default" &&
+    if (std::ranges::count(names, name) == 0 && name != "all" && name != "default" &&
         name != "none") {
       arguments.Refuse("faults", fmt::format("{}: no such kind; there are default, all, none, {}",
-                                             name, fmt::join(kKinds, ", ")));
+                                             name, fmt::join(names, ", ")));
     }
   } while (!rest.empty());
   return {kinds.begin(), kinds.end()};
@@ -90,7 +90,10 @@ Setup TakeSetup(Arguments& arguments) {
     setup.broker_keys[key] = value;
   }
   if (const Result<void> checked = CheckBrokerKeys(setup); !checked.has_value()) {
-    arguments.Refuse("broker-key", checked.error().message());
+    constexpr std::string_view kSource = "the command line: ";
+    std::string_view why = checked.error().message();
+    if (why.starts_with(kSource)) why.remove_prefix(kSource.size());
+    arguments.Refuse("broker-key", why);
   }
   return setup;
 }

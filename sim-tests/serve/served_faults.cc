@@ -135,7 +135,8 @@ Result<std::string> ServedFaults::Inject(Context& ctx, const FaultRequest& reque
     }
     if (!cluster_.BrokerRuns(node)) return Fail(ErrorCode::kUnavailable, name + " is down");
   }
-  traffic_.faults.Add(kind, fmt::to_string(fmt::join(names, " ")), request.lasts);
+  traffic_.faults.Add(kind, fmt::to_string(fmt::join(names, " ")), request.lasts,
+                      nodes.size() == 1 ? cluster_.BrokerOf(nodes.front()) : -1);
   for (const int node : nodes) {
     Begin(kind, node, request.lasts);
     EndLater(ctx, request.lasts, [this, kind, node] { End(kind, node); });

@@ -15,6 +15,10 @@ double RoundedSeconds(nanoseconds duration) {
   return std::round(InSeconds(duration) * 1000) / 1000;
 }
 
+std::string Counted(size_t count, std::string_view one, std::string_view many) {
+  return fmt::format("{} {}", count, count == 1 ? one : many);
+}
+
 std::string FindingLines(const Finding& finding, const std::vector<Fault>& faults) {
   std::string text = fmt::format("  message {:?} of topic {}", finding.id, finding.topic);
   if (!finding.keys.empty()) {
@@ -39,9 +43,11 @@ std::string FaultLine(const Fault& fault) {
 }
 
 std::string ServedReport::ToText() const {
-  std::string text = fmt::format(
-      "{} messages sent, {} acknowledged; {} copies stored, {} deliveries; {} faults\n",
-      messages.sent, messages.acknowledged, messages.stored, messages.delivered, faults.size());
+  std::string text = fmt::format("{} sent, {} acknowledged; {} stored, {}; {}\n",
+                                 Counted(messages.sent, "message", "messages"),
+                                 messages.acknowledged, Counted(messages.stored, "copy", "copies"),
+                                 Counted(messages.delivered, "delivery", "deliveries"),
+                                 Counted(faults.size(), "fault", "faults"));
   for (const FindingList* list : messages.lists()) {
     if (list->findings.empty()) continue;
     text += fmt::format("{}: {}\n", list->title, list->findings.size());

@@ -174,11 +174,10 @@ std::unique_ptr<runtime::Stream> ServedWorld::Tap(sim::Process& process,
                                                   std::unique_ptr<runtime::Stream> accepted) {
   const int node = cluster_.NodeOn(process.machine().name());
   const IpAddress peer = accepted->peer().ip;
-  if (node < 0 || (peer != gateway_.machine().ip() && peer != proxies_.machine(0).ip())) {
-    return accepted;
-  }
+  const bool is_proxy = peer == proxies_.machine(0).ip();
+  if (node < 0 || (!is_proxy && peer != gateway_.machine().ip())) return accepted;
   return TapBrokerStream(process, executor, std::move(accepted),
-                         RequestWatch(traffic_, cluster_.BrokerOf(node)));
+                         RequestWatch(traffic_, {cluster_.BrokerOf(node), is_proxy}));
 }
 
 void ServedWorld::Run(Context& ctx) {
@@ -202,7 +201,7 @@ void ServedWorld::Run(Context& ctx) {
 }
 
 Input::Kind ServedWorld::Serve(Context& ctx, ServedFaults& faults) {
-  ControlApi api(faults, gateway_, [this] { return Report(); });
+  ControlApi api(faults, fault_log_, gateway_, [this] { return Report(); });
   const auto server =
       http::Server::Listen(
           ctx, sim_.runtime(),
@@ -271,20 +270,16 @@ ServedReport RunServed(const Setup& setup, Clients& clients, const ServedRunOpti
 }
 
 Result<void> CheckBrokerKeys(const Setup& setup) {
+  for (const auto& [key, value] : setup.broker_keys) {
+    if (MayServeWithKey(key)) continue;
+    return Fail(ErrorCode::kInvalidArgument, key + ": the simulator sets this key");
+  }
   Result<std::string> described;
   sim::Simulation({}).Run([&](Context& ctx, sim::Simulation& sim) {
     broker::BrokerOptions options;
     options.overrides = ClusterOf(setup).broker_keys;
-    described = broker::DescribeBrokerConfig(ctx, sim.runtime(), options, /*important_only=*/false);
+    described = broker::DescribeBrokerConfig(ctx, sim.runtime(), options, /*important_only=*/true);
   });
-  for (const auto& [key, value] : setup.broker_keys) {
-    if (!MayServeWithKey(key)) {
-      return Fail(ErrorCode::kInvalidArgument, key + ": the simulator sets this key");
-    }
-    if (described.has_value() && !("\n" + *described).contains(fmt::format("\n{}=", key))) {
-      return Fail(ErrorCode::kInvalidArgument, key + ": the broker has no such key");
-    }
-  }
   RMQ_TRY(std::move(described));
   return {};
 }

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,14 +28,21 @@ enum class FaultKind : uint8_t {
   kLoseAck,
   kFillDisk,
   kPowerCut,
+  kAdvance,  // of time; only on demand
 };
 constexpr auto JsonNames(FaultKind /*unused*/) {
   return std::to_array<std::string_view>({"kill-leader", "kill-proxy", "partition", "pause",
-                                          "lose-send-answer", "lose-ack", "fill-disk",
-                                          "power-cut"});
+                                          "lose-send-answer", "lose-ack", "fill-disk", "power-cut",
+                                          "advance"});
 }
 constexpr std::string_view NameOf(FaultKind kind) {
   return JsonNames(kind).at(static_cast<size_t>(kind));
+}
+
+// The names of all kinds but kAdvance.
+inline std::span<const std::string_view> RandomFaultNames() {
+  static constexpr auto kNames = JsonNames(FaultKind{});
+  return std::span(kNames).first(static_cast<size_t>(FaultKind::kAdvance));
 }
 
 // The servers start this long before the clients come, at full speed.
