@@ -117,6 +117,8 @@ add_library(rmq_serve STATIC arguments.cc serve/broker_tap.cc serve/control_api.
 add_library(rmq::serve ALIAS rmq_serve)
 target_link_libraries(rmq_serve PUBLIC rmq::replay rmq_recorder rmq::http)
 
+rmq_test(NAME serve_test SRCS serve/request_watch_test.cc serve/served_run_test.cc DEPS rmq::serve)
+
 rmq_program(NAME rmq-sim SRCS hunt.cc load.cc rmq_sim.cc
   DEPS rmq::bisect rmq::crashpoints rmq::explore rmq::replay rmq::serve)
 add_test(NAME load_counts_no_idle_hours COMMAND rmq-sim load --load w1 --seconds 1)

@@ -45,7 +45,8 @@ struct TrackedMessage {
   std::string topic;
   std::string keys;
   Tick first_sent_at;
-  Path path;  // of its last send
+  Path path;                 // of its last send
+  Tick refused_at = kNever;  // when a send last got another answer than SEND_OK
   int sends = 0;
   bool is_acknowledged = false;
   bool is_oneway = false;

@@ -31,7 +31,8 @@ void AddFindings(const TrackedMessage& message, const MessageLedger::Copies& cop
   if (copies.count > 0 && !message.is_acknowledged && !message.is_oneway) {
     const int fault = message.lost_answer != 0
                           ? message.lost_answer
-                          : faults.LastBetween(message.path, sent, sent + kTimeToAnswer);
+                          : faults.LastBetween(message.path, sent,
+                                               std::min(sent + kTimeToAnswer, message.refused_at));
     add(report.stored_without_answer, {}, copies.count, {fault, "its send failed or timed out"});
   }
   if (copies.count > 0 && message.consumption.empty()) {

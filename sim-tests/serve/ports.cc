@@ -50,7 +50,7 @@ Result<void> ListenPreferably(int32_t& port, bool is_broker, std::vector<Listeni
 
 }  // namespace
 
-Result<std::vector<ListeningPort>> ListenAtPorts(Setup& setup) {
+Result<std::vector<ListeningPort>> ListenAtPorts(ServedSetup& setup) {
   std::vector<ListeningPort> all;
   for (int32_t* port : {&setup.name_server_port, &setup.grpc_port, &setup.proxy_remoting_port,
                         &setup.control_port}) {

@@ -17,6 +17,6 @@ struct ListeningPort {
 
 // Listens at Apache's ports, or at free ones where those are taken, and writes them into `setup`.
 // kUnavailable: there is no free port.
-Result<std::vector<ListeningPort>> ListenAtPorts(Setup& setup);
+Result<std::vector<ListeningPort>> ListenAtPorts(ServedSetup& setup);
 
 }  // namespace rmq::simtest

@@ -74,7 +74,7 @@ RecordingWriter::RecordingWriter(OwnedDescriptor file) : file_(std::move(file)) 
   buffer_.reserve(2 * kFlushBytes);
 }
 
-Result<RecordingWriter> RecordingWriter::Create(const std::string& path, const Setup& setup) {
+Result<RecordingWriter> RecordingWriter::Create(const std::string& path, const ServedSetup& setup) {
   const auto fail = [&](int error) {
     return Fail(ErrorCode::kIoError, fmt::format("{}: {}", path, std::strerror(error)));
   };
@@ -158,7 +158,7 @@ Result<void> RecordedClients::ReadSetup() {
                             std::string_view(line.data()), VersionLine()));
   }
   RMQ_TRY(const std::string frame, ReadFrame());
-  RMQ_TRY(setup_, wire::FromJson<Setup>(std::string_view(frame).substr(1)));
+  RMQ_TRY(setup_, wire::FromJson<ServedSetup>(std::string_view(frame).substr(1)));
   if (setup_.groups < 1 || setup_.groups > kMostGroups || setup_.fault_interval_ms < 1 ||
       std::ssize(setup_.broker_ports) != int64_t{setup_.groups} * setup_.members()) {
     return Fail(ErrorCode::kCorruption, "the recording describes no cluster");

@@ -1,4 +1,4 @@
-// The file of a served run: its Setup, each input with its place in the run, and its ending.
+// The file of a served run: its ServedSetup, each input with its place in the run, and its ending.
 // Format and refusals: SERVE-14 to SERVE-16 of spec/sim/serve.md.
 #pragma once
 
@@ -26,7 +26,7 @@ bool IsServedRecording(const std::string& path);
 class RecordingWriter {
  public:
   // Only the owner may read a new file. kIoError; kAlreadyExists: another run writes it.
-  static Result<RecordingWriter> Create(const std::string& path, const Setup& setup);
+  static Result<RecordingWriter> Create(const std::string& path, const ServedSetup& setup);
 
   // The input is about to enter `sim`.
   void Add(sim::Simulation& sim, const Input& input);
@@ -58,7 +58,7 @@ class RecordedClients final : public Clients {
   std::optional<Tick> AwaitInput(sim::Simulation& sim, Tick next_event) override;
   Input TakeInput(sim::Simulation& sim) override;
 
-  [[nodiscard]] const Setup& setup() const { return setup_; }
+  [[nodiscard]] const ServedSetup& setup() const { return setup_; }
   [[nodiscard]] const Ending& ending() const { return ending_; }
 
  private:
@@ -76,7 +76,7 @@ class RecordedClients final : public Clients {
   void ReadNextInput();
 
   std::ifstream file_;
-  Setup setup_;
+  ServedSetup setup_;
   Ending ending_;
   std::optional<Placed> next_;
 };

@@ -211,6 +211,10 @@ void RequestWatch::Answered(const RemotingCommand& answer, bool is_lost) {
   const bool succeeded = answer.response_code() == wire::ResponseCode::kSuccess;
   if (wire::IsSend(code)) {
     if (succeeded) SendAnswered(pending, answer, is_lost);
+    for (const SentMessage& sent : pending.sent) {
+      if (!succeeded && sent.message != nullptr)
+        sent.message->refused_at = traffic_.cluster.sim().Now();
+    }
     if (doomed_.has_value() && doomed_->opaque == answer.opaque) StrikeDoomed(succeeded);
   } else if (IsAck(code) && succeeded) {
     for (const auto& [queue, offset] : LeasesOf(pending.request)) {

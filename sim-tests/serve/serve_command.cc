@@ -26,7 +26,7 @@ constexpr milliseconds kClockMargin{1};
 constexpr seconds kNoticeableLag{1};
 
 struct ServeOptions {
-  Setup setup;
+  ServedSetup setup;
   ServeLimits limits;
   std::string record;
   std::optional<std::string> json;
@@ -69,8 +69,8 @@ uint64_t TakeBetween(Arguments& arguments, const std::string& name, uint64_t oth
   return number;
 }
 
-Setup TakeSetup(Arguments& arguments) {
-  Setup setup;
+ServedSetup TakeSetup(Arguments& arguments) {
+  ServedSetup setup;
   setup.seed = static_cast<int64_t>(arguments.TakeNumber("seed", 1));
   setup.groups = static_cast<int32_t>(TakeBetween(arguments, "groups", 1, kMostGroups));
   constexpr auto kModes = JsonNames(Replication{});
@@ -121,14 +121,14 @@ ServeOptions TakeOptions(Arguments& arguments) {
   return options;
 }
 
-UserCommand::Variables VariablesOf(const Setup& setup) {
+UserCommand::Variables VariablesOf(const ServedSetup& setup) {
   return {{"NAMESRV_ADDR", fmt::format("127.0.0.1:{}", setup.name_server_port)},
           {"ROCKETMQ_ENDPOINTS", fmt::format("127.0.0.1:{}", setup.grpc_port)},
           {"RMQ_SIM_URL", fmt::format("http://127.0.0.1:{}", setup.control_port)}};
 }
 
 void Announce(const ServeOptions& options) {
-  const Setup& setup = options.setup;
+  const ServedSetup& setup = options.setup;
   fmt::print(stderr,
              "rmq-sim: seed {} serves: NameServer 127.0.0.1:{}, gRPC 127.0.0.1:{}, faults "
              "http://127.0.0.1:{}\n",

@@ -43,7 +43,7 @@ ServedFaults::ServedFaults(Traffic& traffic, Fleet& proxies, sim::Machine& clien
       clients_(clients),
       admin_(admin) {}
 
-void ServedFaults::Start(Context& ctx, const Setup& setup) {
+void ServedFaults::Start(Context& ctx, const ServedSetup& setup) {
   const auto until_healed = [&](auto strike) {
     ctx.executor().Spawn(gate_, "random faults", [this, strike](Context& own) {
       Context random = own.WithCancellation(no_random_faults_);
@@ -141,7 +141,9 @@ Result<std::string> ServedFaults::Inject(Context& ctx, const FaultRequest& reque
     Begin(kind, node, request.lasts);
     EndLater(ctx, request.lasts, [this, kind, node] { End(kind, node); });
   }
-  return traffic_.faults.all().back().ToString();
+  std::string done = traffic_.faults.all().back().ToString();
+  if (kind == FaultKind::kFillDisk) RMQ_TRY(ctx.SleepFor(2 * kDiskCheckInterval));
+  return done;
 }
 
 Result<std::string> ServedFaults::KillProxy(Context& ctx, nanoseconds lasts) {
@@ -218,10 +220,18 @@ void ServedFaults::AwaitSettled(Context& ctx) {
 }
 
 Result<void> ServedFaults::AwaitLeaders(Context& ctx) {
+  const Tick since = sim_.Now();
+  Context waiting = ctx.WithTimeout(kTimeToFindLeader);
   for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
     const auto is_struck = [this](int node) { return struck_.contains(node); };
-    if (std::ranges::none_of(cluster_.NodesOf(broker), is_struck))
-      RMQ_TRY(AwaitLeader(ctx, broker));
+    if (std::ranges::any_of(cluster_.NodesOf(broker), is_struck)) continue;
+    // A master refuses sends until its slave is back.
+    if (cluster_.shape(broker).waits_for_all()) {
+      while (!cluster_.group(broker)->IsSettled(since) &&
+             waiting.SleepFor(kLookAgain).has_value()) {
+      }
+    }
+    RMQ_TRY(AwaitLeader(ctx, broker));
   }
   return {};
 }

@@ -16,6 +16,9 @@
 
 namespace rmq::simtest {
 
+// A broker looks this often how full its disk is.
+inline constexpr milliseconds kDiskCheckInterval{100};
+
 struct FaultRequest {
   FaultKind kind = FaultKind::kKillLeader;
   // A group, which stands for its leader; a broker's machine; or "all". Empty: the first group.
@@ -30,7 +33,7 @@ class ServedFaults {
                client::ClientInstance& admin);
 
   // Random faults come from the first send on.
-  void Start(Context& ctx, const Setup& setup);
+  void Start(Context& ctx, const ServedSetup& setup);
   // Says what it has done. kNotFound: no such target. kUnavailable: the target has no leader, or
   // has that fault already. kResourceExhausted: too many faults wait for a request.
   Result<std::string> Inject(Context& ctx, const FaultRequest& request);

@@ -51,12 +51,12 @@ KeyValues IdleKeys() {
   return {{"serverChannelMaxIdleTimeSeconds", fmt::to_string(seconds(kForEver).count())}};
 }
 
-ClusterOptions ClusterOf(const Setup& setup) {
+ClusterOptions ClusterOf(const ServedSetup& setup) {
   const std::string for_ever_ms = fmt::to_string(milliseconds(kForEver).count());
   ClusterOptions options{.name_servers = 1, .brokers = setup.groups};
   options.broker_keys = {{"defaultTopicQueueNums", "8"},
                          {"mappedFileSizeConsumeQueue", "600000"},
-                         {"cleanResourceInterval", "500"},
+                         {"cleanResourceInterval", fmt::to_string(kDiskCheckInterval.count())},
                          {"channelExpiredTimeout", for_ever_ms},
                          {"liteSubscriptionCheckTimeoutMills", for_ever_ms}};
   for (const KeyValues& keys : {IdleKeys(), FixedKeys()}) {
@@ -79,7 +79,7 @@ ClusterOptions ClusterOf(const Setup& setup) {
   return options;
 }
 
-FleetOptions ProxyOf(const Setup& setup, const Cluster& cluster) {
+FleetOptions ProxyOf(const ServedSetup& setup, const Cluster& cluster) {
   proxy::ProxyConfig config{.name_servers = cluster.name_server_list(), .cluster = kClusterName};
   config.grpc_port = setup.grpc_port;
   config.remoting_port = setup.proxy_remoting_port;
@@ -96,7 +96,7 @@ FleetOptions ProxyOf(const Setup& setup, const Cluster& cluster) {
           }};
 }
 
-sim::SimulationOptions WorldOf(const Setup& setup, const SwarmOptions& observers,
+sim::SimulationOptions WorldOf(const ServedSetup& setup, const SwarmOptions& observers,
                                LogAuditor& auditor, runtime::LogLevel log_level) {
   sim::SimulationOptions world{.seed = static_cast<uint64_t>(setup.seed)};
   world.kill_mode = sim::KillMode::kUnwind;  // frees the memory of a killed server
@@ -115,7 +115,7 @@ sim::SimulationOptions WorldOf(const Setup& setup, const SwarmOptions& observers
 // All that the processes of a run refer to. It outlives them.
 class ServedWorld {
  public:
-  ServedWorld(sim::Simulation& sim, Oracle& oracle, const Setup& setup, Clients& clients,
+  ServedWorld(sim::Simulation& sim, Oracle& oracle, const ServedSetup& setup, Clients& clients,
               const ServedRunOptions& options)
       : sim_(sim),
         oracle_(oracle),
@@ -154,7 +154,7 @@ class ServedWorld {
 
   sim::Simulation& sim_;
   Oracle& oracle_;
-  const Setup& setup_;
+  const ServedSetup& setup_;
   Clients& clients_;
   SimulatedTls tls_;
   Cluster cluster_;
@@ -239,7 +239,8 @@ ServedReport ServedWorld::Report() {
 
 }  // namespace
 
-ServedReport RunServed(const Setup& setup, Clients& clients, const ServedRunOptions& options) {
+ServedReport RunServed(const ServedSetup& setup, Clients& clients,
+                       const ServedRunOptions& options) {
   const SwarmOptions& observers = options.observers;
   const auto log_level =
       observers.log_sink == nullptr ? runtime::LogLevel::kWarn : observers.log_level;
@@ -269,7 +270,7 @@ ServedReport RunServed(const Setup& setup, Clients& clients, const ServedRunOpti
   return report;
 }
 
-Result<void> CheckBrokerKeys(const Setup& setup) {
+Result<void> CheckBrokerKeys(const ServedSetup& setup) {
   for (const auto& [key, value] : setup.broker_keys) {
     if (MayServeWithKey(key)) continue;
     return Fail(ErrorCode::kInvalidArgument, key + ": the simulator sets this key");

@@ -19,9 +19,9 @@ struct ServedRunOptions {
 };
 
 // REQUIRES: CheckBrokerKeys(setup).
-ServedReport RunServed(const Setup& setup, Clients& clients, const ServedRunOptions& options);
+ServedReport RunServed(const ServedSetup& setup, Clients& clients, const ServedRunOptions& options);
 
 // kInvalidArgument names a key that the broker refuses or lacks, or that the run sets itself.
-Result<void> CheckBrokerKeys(const Setup& setup);
+Result<void> CheckBrokerKeys(const ServedSetup& setup);
 
 }  // namespace rmq::simtest

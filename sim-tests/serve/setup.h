@@ -1,5 +1,5 @@
-// Setup is all that determines a served run, apart from what its clients send. A recording begins
-// with it. Rules: spec/sim/serve.md.
+// ServedSetup is all that determines a served run, apart from what its clients send. A recording
+// begins with it. Rules: spec/sim/serve.md.
 #pragma once
 
 #include <array>
@@ -49,7 +49,7 @@ inline std::span<const std::string_view> RandomFaultNames() {
 inline constexpr seconds kStartUp{10};
 inline constexpr int32_t kMostGroups = 4;
 
-struct Setup {
+struct ServedSetup {
   int64_t seed = 1;
   int64_t start_ms = 0;  // the wall clock at the begin of the simulation
   int32_t groups = 1;

@@ -1,0 +1,221 @@
+// A RequestWatch is shown the requests and answers of a broker that is not there, so that each
+// check of the ledger meets a broken promise. SERVE-9, SERVE-10, SERVE-11.
+#include "serve/request_watch.h"
+
+#include <gmock/gmock.h>
+
+#include "serve/message_report.h"
+#include "serve/requests_for_test.h"
+#include "sim/sim_test.h"
+#include "wire/checksum.h"
+#include "wire/message_id.h"
+#include "wire/pop_headers.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::StartsWith;
+using wire::RemotingCommand;
+using wire::RequestCode;
+
+std::string StoredRecord(std::string_view id, std::string_view body, int64_t queue_offset,
+                         int64_t log_offset) {
+  const std::string properties = PropertiesWith(id);
+  const wire::MessageToStore message{.topic = kServedTopic,
+                                     .body = AsBytes(body),
+                                     .properties = properties,
+                                     .body_crc = wire::MessageBodyCrc(AsBytes(body)),
+                                     .queue_offset = QueueOffset{queue_offset},
+                                     .physical_offset = CommitLogOffset{log_offset}};
+  std::string record(wire::StoredMessageSize(message), '\0');
+  wire::EncodeStoredMessage(message, std::as_writable_bytes(std::span(record)));
+  return record;
+}
+
+class ForgedBroker {
+ public:
+  explicit ForgedBroker(sim::Simulation& sim)
+      : cluster_(sim, oracle_, {.name_servers = 1, .brokers = 1}),
+        faults_(sim, {}),
+        ledger_(cluster_, faults_),
+        traffic_{ledger_, faults_, cluster_},
+        watch_(traffic_, {}) {}
+
+  void WriteLog(const std::string& records) {
+    cluster_.broker_machine(0).disk().WriteFile(cluster_.LogOf(0).PathOf(0), records);
+  }
+  RequestWatch::Fate Request(RemotingCommand request) { return watch_.Requested(request); }
+  void Exchange(RemotingCommand request, const std::string& body = {},
+                const KeyValues& fields = {}) {
+    watch_.Requested(request);
+    RemotingCommand answer = wire::MakeResponse(request, wire::ResponseCode::kSuccess);
+    answer.body = Bytes::Copy(body);
+    for (const auto& [name, value] : fields) answer.ext_fields.Set(name, value);
+    watch_.Answered(answer, /*is_lost=*/false);
+  }
+  void Acknowledge(std::string_view id, std::string_view body, int64_t log_offset) {
+    const wire::OffsetMessageId place{.physical_offset = CommitLogOffset{log_offset}};
+    Exchange(SendRequest(id, body), {}, {{"msgId", place.ToString()}});
+  }
+  void Pull(const std::string& records, int64_t next) {
+    Exchange(PullRequest(0), records, {{"nextBeginOffset", fmt::to_string(next)}});
+  }
+  void Pop(const std::string& records) {
+    Exchange(wire::MakeRequest(RequestCode::kPopMessage,
+                               wire::PopMessageRequestHeader{.consumer_group = kServedGroup,
+                                                             .topic = kServedTopic}),
+             records);
+  }
+  static RemotingCommand Ack() {
+    return wire::MakeRequest(
+        RequestCode::kAckMessage,
+        wire::AckMessageRequestHeader{.consumer_group = kServedGroup, .topic = kServedTopic});
+  }
+
+  MessageReport Report() { return ReportOn(ledger_, ledger_.ReadLogs(/*checks=*/true), faults_); }
+  [[nodiscard]] std::vector<std::string> Violations() const {
+    std::vector<std::string> all;
+    for (const Violation& one : oracle_.violations()) all.push_back(one.checker + ": " + one.text);
+    return all;
+  }
+  Traffic& traffic() { return traffic_; }
+
+ private:
+  Oracle oracle_;
+  Cluster cluster_;
+  FaultLog faults_;
+  MessageLedger ledger_;
+  Traffic traffic_;
+  RequestWatch watch_;
+};
+
+SIM_TEST(RequestWatch, FindsNothingWrongWithABrokerThatKeepsItsPromises) {
+  ForgedBroker broker(sim);
+  const std::string record = StoredRecord("A", "one", 0, 0);
+  broker.WriteLog(record);
+  broker.Acknowledge("A", "one", 0);
+  broker.Pull(record, 1);
+  broker.Request(CommitRequest(1));
+  const MessageReport report = broker.Report();
+  EXPECT_THAT(broker.Violations(), IsEmpty());
+  EXPECT_EQ(report.delivered, 1U);
+  for (const FindingList* list : report.lists()) EXPECT_EQ(list->findings.size(), 0U) << list->name;
+}
+
+SIM_TEST(RequestWatch, ReportsAnAnswerThatComesBeforeTheWrite) {
+  ForgedBroker broker(sim);
+  broker.Acknowledge("A", "one", 0);
+  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith("I1: 'one' was acked while too few")));
+}
+
+SIM_TEST(RequestWatch, ReportsAnAcknowledgedMessageThatIsGoneAtTheEnd) {
+  ForgedBroker broker(sim);
+  broker.WriteLog(StoredRecord("A", "one", 0, 0));
+  broker.Acknowledge("A", "one", 0);
+  broker.WriteLog("");
+  EXPECT_EQ(broker.Report().lost.findings.size(), 1U);
+  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith(R"(I1: "A" of orders was acked)")));
+}
+
+SIM_TEST(RequestWatch, ReportsADeliveredMessageThatIsGoneAtTheEnd) {
+  ForgedBroker broker(sim);
+  broker.Request(SendRequest("A", "one"));
+  broker.Pull(StoredRecord("A", "one", 0, 0), 1);
+  broker.Report();
+  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith(R"(I4: "A" of orders was delivered)")));
+}
+
+SIM_TEST(RequestWatch, ReportsAChangedBody) {
+  ForgedBroker broker(sim);
+  broker.Request(SendRequest("A", "one"));
+  broker.Pull(StoredRecord("A", "on", 0, 0), 1);
+  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith(R"(I2: group billing got "A")")));
+}
+
+SIM_TEST(RequestWatch, ReportsTwoMessagesAtOneOffset) {
+  ForgedBroker broker(sim);
+  for (const std::string_view id : {"A", "B"}) {
+    broker.Request(SendRequest(id, id));
+    broker.Pull(StoredRecord(id, id, 0, 0), 1);
+  }
+  EXPECT_THAT(broker.Violations(),
+              ElementsAre(StartsWith(R"(I2: "B" of orders lies at offset 0)")));
+}
+
+SIM_TEST(RequestWatch, ReportsAPullThatSkipsAMessage) {
+  ForgedBroker broker(sim);
+  broker.Request(SendRequest("A", "one"));
+  broker.Pull(StoredRecord("A", "one", 0, 0), 2);
+  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith("I6: group billing got 1 messages")));
+}
+
+SIM_TEST(RequestWatch, ReportsAMessageThatIsStoredMoreOftenThanSent) {
+  ForgedBroker broker(sim);
+  const std::string first = StoredRecord("A", "one", 0, 0);
+  broker.WriteLog(first + StoredRecord("A", "one", 1, std::ssize(first)));
+  broker.Acknowledge("A", "one", 0);
+  broker.Report();
+  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith(R"(I9: "A" of orders is stored 2)")));
+}
+
+SIM_TEST(RequestWatch, ReportsAPopAfterAnAckUnlessOffsetsWereReset) {
+  ForgedBroker broker(sim);
+  broker.Request(SendRequest("A", "one"));
+  const auto pop_and_ack = [&] {
+    broker.Pop(StoredRecord("A", "one", 0, 0));
+    broker.Exchange(ForgedBroker::Ack());
+    ctx.SleepFor(seconds(1)).value();
+  };
+  pop_and_ack();
+  pop_and_ack();
+  broker.Request(wire::MakeRequest(RequestCode::kInvokeBrokerToResetOffset));
+  pop_and_ack();
+  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith(R"(I7: group billing got "A")")));
+}
+
+// SERVE-8.
+SIM_TEST(RequestWatch, LosesOneAckAndNamesThatAsTheCauseOfTheNextDelivery) {
+  ForgedBroker broker(sim);
+  const std::string record = StoredRecord("A", "one", 0, 0);
+  broker.WriteLog(record);
+  broker.Acknowledge("A", "one", 0);
+  broker.traffic().ack_traps = {{.topic = "other"}, {.topic = kServedTopic}};
+  broker.Pop(record);
+  EXPECT_EQ(broker.Request(ForgedBroker::Ack()), RequestWatch::Fate::kDropped);
+  EXPECT_EQ(broker.Report().never_acknowledged.findings.at(0).reason.fault, 1);
+
+  broker.Pop(record);
+  broker.Exchange(ForgedBroker::Ack());
+  const MessageReport report = broker.Report();
+  EXPECT_EQ(report.delivered_twice.findings.at(0).reason.text, "its ack was lost");
+  EXPECT_EQ(report.never_acknowledged.findings.size(), 0U);
+}
+
+// SERVE-8.
+SIM_TEST(RequestWatch, LosesTheCommitsOfAQueueForAWhile) {
+  ForgedBroker broker(sim);
+  broker.Request(SendRequest("A", "one"));
+  broker.traffic().ack_traps = {{.lasts = seconds(5)}};
+  broker.Pull(StoredRecord("A", "one", 0, 0), 1);
+  EXPECT_EQ(broker.Request(CommitRequest(0)), RequestWatch::Fate::kPasses);
+  EXPECT_EQ(broker.Request(CommitRequest(1)), RequestWatch::Fate::kDropped);
+  EXPECT_EQ(broker.Request(PullRequest(1, /*commits=*/true)), RequestWatch::Fate::kChanged);
+  ctx.SleepFor(seconds(5)).value();
+  EXPECT_EQ(broker.Request(CommitRequest(1)), RequestWatch::Fate::kPasses);
+}
+
+SIM_TEST(RequestWatch, TakesEqualKeysAndBodiesForOneMessage) {
+  ForgedBroker broker(sim);
+  broker.Request(SendRequest("A", "one", "order-7"));
+  broker.Request(SendRequest("B", "one", "order-7"));
+  EXPECT_EQ(broker.Report().sent, 1U);
+  broker.Request(SendRequest("C", "two", "order-7"));
+  broker.Request(SendRequest("D", "one"));
+  broker.Request(SendRequest("D", "two"));
+  EXPECT_EQ(broker.Report().sent, 4U);
+}
+
+}  // namespace
+}  // namespace rmq::simtest
