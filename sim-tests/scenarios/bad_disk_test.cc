@@ -64,6 +64,19 @@ SIM_TEST(BadDisk, DisksThatFillAlikeKeepTheirLeaderAndDeleteEarly) {
   EXPECT_FALSE(HasFirstLogFile(three, leader));
 }
 
+// DLEDGER-18. No follower could store a message that the leader took.
+SIM_TEST(BadDisk, ALeaderRefusesAtOnceWhenAllDisksFillTogether) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"cleanResourceInterval", "100"}}});
+  const int leader = three.Begin();
+  three.SendMany(leader, "m", 3);
+  const int64_t term = three.group().NoteOf(leader).term;
+  for (int member = 0; member < 3; ++member) LeaveFree(three, member, 5);
+  three.SleepFor(seconds(2));
+  EXPECT_EQ(three.Send(leader, "refused"), ResponseCode::kServiceNotAvailable);
+  three.SleepFor(seconds(15));
+  EXPECT_EQ(three.group().NoteOf(leader).term, term);
+}
+
 // DLEDGER-19.
 SIM_TEST(BadDisk, AFollowerDeletesEarlyOnceTheMajorityNeedsIt) {
   ReplicaScenario three(ctx, sim, {});

@@ -64,7 +64,8 @@ std::string DiskUse::Trouble() const {
 
 // A new leader has not heard of the others yet, so bad news only lets the good news run out.
 void DiskUse::NoteHeadroomOfMajority(int32_t headroom) {
-  if (headroom < 0) return;
+  majority_has_headroom_ = headroom >= 0;
+  if (!majority_has_headroom_) return;
   majority_headroom_ = headroom;
   majority_known_until_ = runtime_.clock().Now() + kHeadroomOfMajorityCounts;
 }

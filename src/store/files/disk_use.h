@@ -58,6 +58,8 @@ class DiskUse {
   // This disk is full or failing, and a majority has clearly better ones: the group does not need
   // it.
   bool is_relieved() const;
+  // By the last news alone.
+  bool majority_has_headroom() const { return majority_has_headroom_; }
 
   // "/store/commitlog: 91 % of the disk are used"
   std::string ToString() const;
@@ -82,6 +84,7 @@ class DiskUse {
   bool no_space_ = false;
   std::string failure_;
   Tick failing_until_;
+  bool majority_has_headroom_ = false;
   int32_t majority_headroom_ = 0;
   Tick majority_known_until_;
 };

@@ -342,8 +342,10 @@ void Appender::NoteRefusing(const Error& error) {
 // RETAIN-6: whether the disk has room for messages. Metadata records need no more than their bytes.
 Result<void> Appender::CheckSpace(Context& ctx) {
   // DLEDGER-18: this leader is about to hand over.
-  if (writing() == Writing::kWithQuorum && state_.disk.full() && state_.disk.is_relieved())
+  if (writing() == Writing::kWithQuorum && state_.disk.full() && state_.disk.is_relieved() &&
+      state_.disk.majority_has_headroom()) {
     return {};
+  }
   writing_since_ = ctx.Now();
   const Result<void> writable = state_.disk.CheckWritable(ctx);
   writing_since_.reset();
