@@ -34,6 +34,19 @@ class FrameCutter {
   bool is_lost_ = false;
 };
 
+// Adds the first `count` bytes of `parts`.
+template <typename Take>
+void ForEachAnswer(FrameCutter& cutter, std::span<const Slice> parts, size_t count, Take take) {
+  for (; count > 0; parts = parts.subspan(1)) {
+    const Slice part = parts.front().first(std::min(count, parts.front().size()));
+    cutter.Add(AsText(part), [&](const Bytes& frame) {
+      const auto answer = wire::DecodeFrame(frame);
+      if (answer.has_value() && answer->IsResponse()) take(*answer);
+    });
+    count -= part.size();
+  }
+}
+
 class BrokerTap final : public runtime::Stream {
  public:
   BrokerTap(sim::Process& process, runtime::Executor& executor, std::unique_ptr<Stream> inner,
@@ -68,27 +81,26 @@ class BrokerTap final : public runtime::Stream {
     soon_->Arm(executor_->Now(), std::move(ready));
   }
 
-  // From a doomed request on nothing reaches the client, and its answer breaks the connection.
+  // A lost answer takes the other answers of its write along, and the connection.
   Result<size_t> TryWrite(std::span<const Slice> from) override {
     if (!process_.alive()) return Fail(ErrorCode::kClosed);
     if (is_broken_) return Fail(ErrorCode::kConnectionReset);
-    const bool is_lost = watch_.loses_answers();
     size_t count = 0;
-    if (is_lost) {
-      for (const Slice part : from) count += part.size();
+    for (const Slice part : from) count += part.size();
+    if (watch_.has_send_traps()) {
+      FrameCutter ahead = answers_;
+      ForEachAnswer(ahead, from, count, [this](const wire::RemotingCommand& answer) {
+        is_broken_ = is_broken_ || watch_.SpringsTrap(answer);
+      });
+    }
+    if (is_broken_) {
+      Abort();
     } else {
       RMQ_TRY(count, inner_->TryWrite(from));
     }
-    for (size_t left = count; left > 0; from = from.subspan(1)) {
-      const Slice part = from.front().first(std::min(left, from.front().size()));
-      answers_.Add(AsText(part), [&](const Bytes& frame) {
-        const auto answer = wire::DecodeFrame(frame);
-        if (answer.has_value() && answer->IsResponse()) watch_.Answered(*answer, is_lost);
-      });
-      left -= part.size();
-    }
-    is_broken_ = is_lost && !watch_.loses_answers();
-    if (is_broken_) Abort();
+    ForEachAnswer(answers_, from, count, [this](const wire::RemotingCommand& answer) {
+      watch_.Answered(answer, /*is_lost=*/is_broken_);
+    });
     return count;
   }
 

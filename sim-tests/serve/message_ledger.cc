@@ -56,10 +56,12 @@ TrackedMessage* MessageLedger::Sent(const Path& path, std::string_view topic,
     by_id_.emplace(key, message);
   }
   if (++message->sends > 1 && message->resent_because.fault == 0) {
+    // A send may fail long after a fault has ended: a replica catches up, or a route is stale.
+    const Tick since = message->is_acknowledged ? message->first_sent_at : Tick{};
     message->resent_because =
         message->lost_answer != 0
             ? Reason{message->lost_answer, kAnswerWasLost}
-            : Reason{faults_.LastBetween(message->path, message->first_sent_at, now), kSentAgain};
+            : Reason{faults_.LastBetween(message->path, since, now), kSentAgain};
   }
   message->path = path;
   return message;

@@ -131,11 +131,6 @@ void RequestWatch::SendRequested(Pending& pending) {
   } else {
     add(header->properties, request.body.view());
   }
-  const bool is_tracked = !pending.sent.empty() && pending.sent.front().message != nullptr;
-  if (!is_tracked || request.IsOneway() || doomed_.has_value()) return;
-  if (auto trap = Spring(traffic_.send_traps, header->topic)) {
-    doomed_ = Doomed{.opaque = request.opaque, .trap = *std::move(trap)};
-  }
 }
 
 RequestWatch::Fate RequestWatch::PullRequested(RemotingCommand& request) {
@@ -215,7 +210,7 @@ void RequestWatch::Answered(const RemotingCommand& answer, bool is_lost) {
       if (!succeeded && sent.message != nullptr)
         sent.message->refused_at = traffic_.cluster.sim().Now();
     }
-    if (doomed_.has_value() && doomed_->opaque == answer.opaque) StrikeDoomed(succeeded);
+
   } else if (IsAck(code) && succeeded) {
     for (const auto& [queue, offset] : LeasesOf(pending.request)) {
       // A batch succeeds as a whole, also if some of its handles are stale.
@@ -232,29 +227,28 @@ void RequestWatch::SendAnswered(const Pending& pending, const RemotingCommand& a
   for (const auto& [message, record_id] : pending.sent) {
     const auto id = wire::OffsetMessageId::Parse(TakePart(ids, ','));
     if (message == nullptr || !id.has_value()) continue;
-    if (!is_lost) {
-      traffic_.ledger.SendAcknowledged(*message, path_.broker, id->physical_offset.value, record_id,
-                                       pending.began);
-    } else if (doomed_.has_value()) {
-      doomed_->unanswered.push_back(message);
-    } else {
-      message->lost_answer = last_fault_;
+    if (is_lost) {
+      message->lost_answer = broken_by_;
+      continue;
     }
+    ++traffic_.answered_sends;
+    traffic_.ledger.SendAcknowledged(*message, path_.broker, id->physical_offset.value, record_id,
+                                     pending.began);
   }
 }
 
-// The connection breaks in any case, because other answers may have been swallowed meanwhile.
-void RequestWatch::StrikeDoomed(bool is_stored) {
-  Doomed doomed = *std::exchange(doomed_, std::nullopt);
-  std::string on = "a send that was refused";
-  if (is_stored && !doomed.unanswered.empty()) {
-    const TrackedMessage& message = *doomed.unanswered.back();
-    on = fmt::format("message {:?} of {}", message.id, message.topic);
-  } else {
-    traffic_.send_traps.push_front(std::move(doomed.trap));
+bool RequestWatch::SpringsTrap(const RemotingCommand& answer) {
+  const auto pending = pending_.find(answer.opaque);
+  if (answer.response_code() != wire::ResponseCode::kSuccess || pending == pending_.end() ||
+      pending->second.sent.empty()) {
+    return false;
   }
-  last_fault_ = traffic_.faults.Add(FaultKind::kLoseSendAnswer, std::move(on), {}, path_.broker);
-  for (TrackedMessage* message : doomed.unanswered) message->lost_answer = last_fault_;
+  const TrackedMessage* const message = pending->second.sent.front().message;
+  if (message == nullptr || !Spring(traffic_.send_traps, message->topic).has_value()) return false;
+  broken_by_ = traffic_.faults.Add(FaultKind::kLoseSendAnswer,
+                                   fmt::format("message {:?} of {}", message->id, message->topic),
+                                   {}, path_.broker);
+  return true;
 }
 
 void RequestWatch::MessagesAnswered(const Pending& pending, const RemotingCommand& answer) {

@@ -4,7 +4,7 @@
 
 #include <deque>
 #include <map>
-#include <optional>
+
 #include <set>
 #include <string>
 #include <vector>
@@ -30,6 +30,7 @@ struct Traffic {
 
   std::deque<Trap> send_traps = {};
   std::deque<Trap> ack_traps = {};
+  uint64_t answered_sends = 0;  // with SEND_OK
   struct LostCommits {
     int fault = 0;
     Tick until;
@@ -51,8 +52,11 @@ class RequestWatch {
   void Answered(const wire::RemotingCommand& answer, bool is_lost);
   // The connection has carried bytes that are no frame, so its further requests pass unseen.
   void LoseTrack() { traffic_.ledger.ExpectUnknownMessages(); }
-  // True from the request whose answer is to be lost until that answer.
-  [[nodiscard]] bool loses_answers() const { return doomed_.has_value(); }
+  // Whether SpringsTrap may say true.
+  [[nodiscard]] bool has_send_traps() const { return !traffic_.send_traps.empty(); }
+  // The broker is about to write `answer`. True: a fault has struck, and the connection has to
+  // break.
+  bool SpringsTrap(const wire::RemotingCommand& answer);
 
  private:
   struct SentMessage {
@@ -63,11 +67,6 @@ class RequestWatch {
     wire::RemotingCommand request;
     Tick began;
     std::vector<SentMessage> sent;
-  };
-  struct Doomed {
-    int32_t opaque = 0;
-    Trap trap;
-    std::vector<TrackedMessage*> unanswered;  // whose answers were lost since that request
   };
   struct Leased {
     GroupQueue queue;
@@ -84,7 +83,7 @@ class RequestWatch {
   void MessagesAnswered(const Pending& pending, const wire::RemotingCommand& answer);
   void CheckNothingIsSkipped(const GroupQueue& queue, const std::vector<int64_t>& offsets,
                              const wire::RemotingCommand& answer);
-  void StrikeDoomed(bool is_stored);
+
   // The messages that an ack, a batch of acks or a change of the invisible time names.
   [[nodiscard]] std::vector<Leased> LeasesOf(const wire::RemotingCommand& request) const;
   [[nodiscard]] GroupQueue QueueOf(const wire::RemotingCommand& request) const;
@@ -93,8 +92,7 @@ class RequestWatch {
   const Path path_;
   std::string client_id_;
   std::map<int32_t, Pending> pending_;  // by opaque
-  std::optional<Doomed> doomed_;
-  int last_fault_ = 0;  // that has lost an answer of this connection
+  int broken_by_ = 0;                   // the number of a fault
 };
 
 }  // namespace rmq::simtest

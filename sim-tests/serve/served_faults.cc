@@ -102,6 +102,11 @@ Result<void> ServedFaults::SetTraps(Context& ctx, FaultKind kind, nanoseconds in
     trap.lasts = DrawLength(draws, object);
     static_cast<void>(SetTrap(kind, std::move(trap)));
     while (std::ranges::any_of(TrapsOf(kind), &Trap::is_random)) RMQ_TRY(ctx.SleepFor(kLookAgain));
+    // The pause begins when the producer has recovered, which may take it a timeout.
+    const uint64_t answered = traffic_.answered_sends;
+    while (kind == FaultKind::kLoseSendAnswer && traffic_.answered_sends == answered) {
+      RMQ_TRY(ctx.SleepFor(kLookAgain));
+    }
     RMQ_TRY(ctx.SleepFor(interval / 2 +
                          DrawPause(draws, "serve: pause between traps", object, interval / 2)));
   }
