@@ -2,6 +2,7 @@
 
 A block of the language `console` is a transcript: `$ ` begins a command, and the other lines are
 its output. Any other block is a file if the text above it ends with its name: "Save `Send.java`:".
+The name may begin with folders, as in `src/Send.java`.
 
   in a command
     \\ at the end     it continues in the next line
@@ -20,7 +21,7 @@ FENCE = "```"
 PROMPT = "$ "
 ANYTHING = "…"
 INTERRUPT = "^C"
-FILE_NAME = re.compile(r"`([\w-]+\.\w+)`:$")
+FILE_NAME = re.compile(r"`((?:[\w-]+/)*[\w-]+\.\w+)`:$")
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 VARYING = re.compile(r"\b[0-9A-F]{32,}\b|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(,\d+)?")
 

@@ -36,6 +36,14 @@ class ReadSections(unittest.TestCase):
             Command(13, "serve a.conf \\\n    --loud", ["ready"], interrupted=True),
             Command(17, "false   # exit code 1")])])
 
+    def test_a_file_may_be_in_a_folder_but_not_outside_the_directory(self) -> None:
+        def first_step(name: str) -> File | Command:
+            return read_sections(PAGE.replace("`a.conf`", f"`{name}`"))[0].steps[0]
+
+        self.assertEqual(first_step("etc/mq/a.conf"), File("etc/mq/a.conf", "## no heading\n"))
+        self.assertIsInstance(first_step("/etc/a.conf"), Command)
+        self.assertIsInstance(first_step("../a.conf"), Command)
+
     def test_a_comment_names_the_exit_code(self) -> None:
         self.assertEqual([c.exit_code for c in read_sections(PAGE)[0].commands], [0, 1])
 

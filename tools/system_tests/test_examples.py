@@ -1,10 +1,10 @@
 """Compiles and runs the examples of the manual as they stand in its pages. A section is a case.
 
-The build of --bin needs the target `installed`. tools/lib/manual.py says how a page marks its
-files, commands and output.
+The build of --bin needs the targets `installed` and `rmq-sim`. tools/lib/manual.py says how a page
+marks its files, commands and output.
 
 Each section runs in an empty directory, and in a network that has loopback alone. It gets the
-servers of tools/run on their default ports, unless it starts a NameServer itself.
+servers of tools/run on their default ports, unless it starts servers itself.
 """
 
 import argparse
@@ -23,8 +23,9 @@ import pytest
 from lib import manual, network, servers, suites
 
 PAGES = ("docs/quick-start.md", "docs/production.md", "docs/migrating.md",
-         "docs/troubleshooting.md", "README.md")
+         "docs/troubleshooting.md", "docs/testing-applications.md", "README.md")
 COMMAND_SECONDS = 60
+STARTS_SERVERS = ("mqnamesrv", "mqstandalone", "rmq-sim serve")
 STANDALONE = manual.Command(
     0, 'mqstandalone --example-topics --data "$HOME/data" 2> "$HOME/standalone.log" &',
     ["…", "…Ctrl-C…"])
@@ -83,6 +84,8 @@ class Shell:
 @contextlib.contextmanager
 def open_shell(prefix: Path) -> Iterator[Shell]:
     """`prefix` has the installed programs and library. Maven and pip find all that they need."""
+    client_packages = next(suites.PythonSuite.out.glob("lib/*/site-packages"))
+    pytest_packages = Path(pytest.__file__).parents[1]
     with tempfile.TemporaryDirectory() as directory:
         home = Path(directory)
         (home / ".mvn").mkdir()
@@ -94,7 +97,8 @@ def open_shell(prefix: Path) -> Iterator[Shell]:
             "PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig",
             "PIP_NO_INDEX": "1",
             "PIP_DISABLE_PIP_VERSION_CHECK": "1",
-            "PYTHONPATH": str(next(suites.PythonSuite.out.glob("lib/*/site-packages"))),
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+            "PYTHONPATH": f"{client_packages}:{pytest_packages}",
             "PYTHONUNBUFFERED": "1",
             "rocketmq.log.root": str(home / "logs"),  # of Java's clients
         })
@@ -115,11 +119,13 @@ def sections_of(page: str) -> list[manual.Section]:
 
 
 def run_section(page: str, section: manual.Section, prefix: Path) -> None:
-    starts_servers = any(command.text.startswith("mqnamesrv") for command in section.commands)
+    starts_servers = any(command.text.startswith(STARTS_SERVERS) for command in section.commands)
     with open_shell(prefix) as shell:
         for step in section.steps if starts_servers else [STANDALONE, *section.steps]:
             if isinstance(step, manual.File):
-                (shell.directory / step.name).write_text(step.text)
+                path = shell.directory / step.name
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_text(step.text)
                 continue
             try:
                 shell.run(step)
@@ -130,7 +136,13 @@ def run_section(page: str, section: manual.Section, prefix: Path) -> None:
 def fetch_jars(section: manual.Section) -> None:
     """Fills Maven's cache once for each pom.xml, because the section itself has no network."""
     out = suites.BUILD / "examples" / section.title.replace(" ", "-")
-    script = 'printf %s "$0" > pom.xml && mvn -B -q dependency:copy-dependencies'
+    script = 'printf %s "$0" > pom.xml && '
+    if any("mvn -q test" in command.text for command in section.commands):
+        # Surefire fetches its runner for JUnit only when it has found a test class.
+        script += ("mkdir -p src/test/java && "
+                   "echo 'class EmptyTest {}' > src/test/java/EmptyTest.java && mvn -B -q test")
+    else:
+        script += "mvn -B -q dependency:copy-dependencies"
     for step in section.steps:
         if isinstance(step, manual.File) and step.name == "pom.xml":
             suites.build_once(out, [], ["sh", "-c", script, step.text], directory=out)
@@ -145,6 +157,8 @@ def prefix(options: argparse.Namespace) -> Iterator[Path]:
     with tempfile.TemporaryDirectory() as directory:
         subprocess.run(["cmake", "--install", options.bin.parent, "--prefix", directory],
                        stdout=subprocess.DEVNULL, check=True)
+        # The archive has the simulator, but `cmake --install` leaves it out.
+        Path(directory, "bin", "rmq-sim").symlink_to(options.bin.resolve() / "rmq-sim")
         yield Path(directory)
 
 
