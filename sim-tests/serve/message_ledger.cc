@@ -70,8 +70,11 @@ TrackedMessage* MessageLedger::Sent(const Path& path, std::string_view topic,
 void MessageLedger::SendAcknowledged(TrackedMessage& message, int broker, int64_t log_offset,
                                      std::string record_id, Tick began) {
   message.is_acknowledged = true;
-  cluster_.witness().Acknowledged(
-      {.broker = broker, .offset = log_offset, .id = std::move(record_id)}, began);
+  cluster_.witness().Acknowledged({.broker = broker,
+                                   .offset = log_offset,
+                                   .id = std::move(record_id),
+                                   .name = Describe(message)},
+                                  began);
   NotePlace(broker, log_offset, message, /*is_acknowledged=*/true);
 }
 

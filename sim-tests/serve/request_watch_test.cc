@@ -107,7 +107,8 @@ SIM_TEST(RequestWatch, FindsNothingWrongWithABrokerThatKeepsItsPromises) {
 SIM_TEST(RequestWatch, ReportsAnAnswerThatComesBeforeTheWrite) {
   ForgedBroker broker(sim);
   broker.Acknowledge("A", "one", 0);
-  EXPECT_THAT(broker.Violations(), ElementsAre(StartsWith("I1: 'one' was acked while too few")));
+  EXPECT_THAT(broker.Violations(),
+              ElementsAre(StartsWith(R"(I1: '"A" of orders' was acked while)")));
 }
 
 SIM_TEST(RequestWatch, ReportsAnAcknowledgedMessageThatIsGoneAtTheEnd) {

@@ -11,7 +11,8 @@ import pytest
 from lib.served import TIMEOUT_SECONDS, served_cluster
 
 
-def sim(binaries: Path, directory: Path, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
+def sim(binaries: Path, directory: Path,
+        *arguments: str | Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run([binaries / "rmq-sim", *arguments], cwd=directory, capture_output=True,
                           text=True, timeout=TIMEOUT_SECONDS, check=False)
 

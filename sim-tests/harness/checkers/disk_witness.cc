@@ -34,10 +34,10 @@ void DiskWitness::CheckMessage(const Stored& message, Tick since, const char* in
                                     return record.has_value() && record->id == message.id;
                                   });
   if (!holders.has_value()) return;
-  oracle_.Report(
-      invariant,
-      fmt::format("'{}' was {} while too few disks held it (offset {} of {}; {})", message.id, what,
-                  message.offset, Cluster::BrokerName(message.broker), *holders));
+  oracle_.Report(invariant,
+                 fmt::format("'{}' was {} while too few disks held it (offset {} of {}; {})",
+                             message.name.empty() ? message.id : message.name, what, message.offset,
+                             Cluster::BrokerName(message.broker), *holders));
 }
 
 void DiskWitness::Committed(int broker, int64_t end, const std::string& bytes) {

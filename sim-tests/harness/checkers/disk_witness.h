@@ -24,6 +24,7 @@ class DiskWitness {
     int broker = 0;
     int64_t offset = 0;  // in the CommitLog
     MessageId id;
+    std::string name = {};  // for reports; empty: its id
   };
   // A send that began at `began` was answered with SEND_OK.
   void Acknowledged(const Stored& message, Tick began);
