@@ -16,7 +16,7 @@ namespace rmq::simtest {
 namespace {
 
 // Events that are this near run at once: a sleep for each would cost more than they do.
-constexpr microseconds kLead{500};
+constexpr microseconds kLead{100};
 // While the simulation has work, the sockets are looked at this often.
 constexpr microseconds kPollInterval{200};
 constexpr milliseconds kLimitCheckInterval{50};
@@ -54,9 +54,13 @@ std::optional<Tick> LiveClients::AwaitInput(sim::Simulation& sim, Tick next_even
     if (!is_due || Clock::now() >= polled_at_ + kPollInterval) {
       Poll(is_due ? nanoseconds(0) : std::min<nanoseconds>(early + kLead, kLimitCheckInterval));
     }
+    inputs_came_at_ = WallClock();
     if (is_due && inputs_.empty()) return std::nullopt;
   }
-  return std::clamp(WallClock(), sim.Now(), next_event + nanoseconds(-1));
+  // A simulation that is behind catches up first. Else a message would be stored before it was
+  // sent, and its delay would end too early.
+  const Tick at = std::max(inputs_came_at_, sim.Now());
+  return at < next_event ? std::optional(at) : std::nullopt;
 }
 
 Input LiveClients::TakeInput(sim::Simulation& sim) {

@@ -72,6 +72,7 @@ class LiveClients final : public Clients {
   std::map<uint32_t, Socket> sockets_;
   uint32_t last_number_ = 0;
   std::deque<Input> inputs_;  // at most one read of each socket
+  Tick inputs_came_at_;
   std::vector<char> read_buffer_;
   Clock::time_point polled_at_;
   Clock::time_point limits_checked_at_;

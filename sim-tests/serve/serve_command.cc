@@ -21,8 +21,6 @@ namespace {
 
 constexpr int kWrongCommand = 2;
 constexpr int kEndedByLimit = 3;
-// The cluster's clocks are this far behind, because its events may run a little early.
-constexpr milliseconds kClockMargin{1};
 constexpr seconds kNoticeableLag{1};
 
 struct ServeOptions {
@@ -204,9 +202,10 @@ int Serve(Arguments& arguments) {
   }
   auto ports = ListenAtPorts(options.setup);
   if (!ports.has_value()) return RefuseToServe(ports.error().message());
-  const auto now = LiveClients::Clock::now();
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
-  options.setup.start_ms = (wall - kStartUp - kClockMargin) / milliseconds(1);
+  const auto whole_ms = std::chrono::floor<milliseconds>(wall);
+  const auto now = LiveClients::Clock::now() - (wall - whole_ms);
+  options.setup.start_ms = (whole_ms - kStartUp).count();
   auto recording = RecordingWriter::Create(options.record, options.setup);
   if (!recording.has_value()) return RefuseToServe(recording.error().message());
 

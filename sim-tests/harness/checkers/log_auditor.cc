@@ -16,9 +16,6 @@ namespace {
 
 constexpr std::string_view kElectionAfterLoss = "a majority may have lost";
 constexpr std::string_view kTopicWasDeleted = "its topic was deleted";
-constexpr std::string_view kNobodySubscribed = "no group has subscribed to its";
-constexpr std::string_view kExpiredUnread = "reason=expired_unread";
-constexpr std::array kDropsOnRequest = {kTopicWasDeleted, kNobodySubscribed, kExpiredUnread};
 constexpr Cause kBadDisk = Cause::kFailedDisk | Cause::kDamage | Cause::kRot | Cause::kFailedRead;
 
 struct Rule {
@@ -34,8 +31,8 @@ constexpr auto kRules = std::to_array<Rule>({
     // A one-way send shares its refusals with all other sends.
     {"reason=oneway_refused", std::nullopt},
     // SWARM-84: the messages of a lite topic are hidden long before it ends.
-    {kNobodySubscribed, Cause::kWrongClock},
-    {kExpiredUnread, Cause::kRetention},
+    {"no group has subscribed to its", Cause::kWrongClock},
+    {"reason=expired_unread", Cause::kRetention},
     {"delivery was noted", Cause::kRetention},
     {"its half message is not at", Cause::kLostMessages},
     {"reason=unreadable", Cause::kDamage},
@@ -113,13 +110,16 @@ void LogAuditor::NoteExpiry(int node, std::string_view line) {
 }
 
 bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view line) const {
+  if (expects_any_request_ && line.contains("dropped: reason=") &&
+      !line.contains("reason=unreadable")) {
+    return true;
+  }
   const auto* const rule =
       std::ranges::find_if(kRules, [&](const Rule& one) { return line.contains(one.text); });
   if (rule == kRules.end()) {
     return level < runtime::LogLevel::kError || cluster_->DiskIsDamaged(node);
   }
   if (!rule->causes.has_value() || level < rule->from_level) return true;
-  if (expects_any_request_ && std::ranges::count(kDropsOnRequest, rule->text) > 0) return true;
   // Only the Administrator deletes topics for which messages wait.
   if (rule->text == kTopicWasDeleted) return line.contains(R"(topic="admin-)");
   return WasGiven(*rule->causes, *cluster_, node);

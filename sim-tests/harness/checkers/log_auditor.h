@@ -21,7 +21,7 @@ class LogAuditor final : public sim::LogSink {
   // Null: lines are only passed on.
   void Watch(Cluster* cluster) { cluster_ = cluster; }
 
-  // SERVE-12: clients that the run does not know may delete topics, and let messages expire.
+  // SERVE-12: clients that the run does not know can cause each drop but that of unreadable bytes.
   void ExpectAnyRequest() { expects_any_request_ = true; }
 
   void Write(Tick at, std::string_view process, runtime::LogLevel level, std::string_view area,
