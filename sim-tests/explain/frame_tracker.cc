@@ -12,6 +12,7 @@
 #include "wire/json_bean.h"
 #include "wire/message_properties.h"
 #include "wire/remoting_command.h"
+#include "wire/send_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -86,20 +87,14 @@ std::string Describe(const RemotingCommand& command) {
   return text;
 }
 
-// Of a send, a batch, or the messages of an answer.
-std::vector<std::string> IdsIn(const RemotingCommand& command) {
+// The values of UNIQ_KEY in the properties that `text` holds.
+std::vector<std::string> IdsIn(std::string_view text) {
   const std::string name = fmt::format("{}\x01", wire::kPropertyUniqKey);
+  const auto ends_id = [](unsigned char c) { return std::isgraph(c) == 0; };
   std::vector<std::string> ids;
-  const wire::ExtFields& fields = command.ext_fields;
-  for (const std::string_view text :
-       {fields.Find("i").value_or(""), fields.Find("properties").value_or(""),
-        command.body.text()}) {
-    for (size_t at = text.find(name); at != text.npos; at = text.find(name, at + 1)) {
-      const std::string_view rest = text.substr(at + name.size(), kLongestId);
-      ids.emplace_back(rest.begin(), std::ranges::find_if_not(rest, [](unsigned char c) {
-                         return std::isgraph(c) != 0;
-                       }));
-    }
+  for (size_t at = text.find(name); at != text.npos; at = text.find(name, at + 1)) {
+    const std::string_view rest = text.substr(at + name.size(), kLongestId);
+    ids.emplace_back(rest.begin(), std::ranges::find_if(rest, ends_id));
   }
   return ids;
 }
@@ -156,7 +151,7 @@ std::vector<FrameTracker::Frame> FrameTracker::Written(uint64_t pipe, Slice byte
     add(Describe(pipe, whole), p.written - p.rest.size());
   }
   if (!p.readable && !p.rest.empty()) {
-    add({.text = "bytes that are no frame", .size = p.rest.size(), .about = MessagesIn(p.rest)},
+    add({.text = "bytes that are no frame", .size = p.rest.size(), .about = NamesIn(p.rest)},
         p.written);
     p.rest.clear();
   }
@@ -178,14 +173,21 @@ FrameTracker::Frame FrameTracker::Describe(uint64_t pipe, Bytes bytes) {
   const uint64_t size = bytes.size();
   const Result<RemotingCommand> command = wire::DecodeFrame(bytes);
   if (!command.has_value())
-    return {
-        .text = "a frame that can't be decoded", .size = size, .about = MessagesIn(bytes.text())};
+    return {.text = "a frame that can't be decoded", .size = size, .about = NamesIn(bytes.text())};
+  std::vector<std::string> about = NamesIn(command->body.text());
+  if (about.empty() && naming_ == MessageNaming::kById && wire::IsSend(command->request_code())) {
+    const auto send = wire::ViewSendMessageHeader(*command);
+    if (send.has_value()) about = IdsIn(send->properties);
+  }
   return {.text = simtest::Describe(*command),
           .size = size,
           .reply = command->IsResponse(),
           .exchange = ExchangeOf(pipe, command->opaque, command->IsResponse()),
-          .about =
-              naming_ == MessageNaming::kById ? IdsIn(*command) : MessagesIn(command->body.text())};
+          .about = std::move(about)};
+}
+
+std::vector<std::string> FrameTracker::NamesIn(std::string_view text) const {
+  return naming_ == MessageNaming::kById ? IdsIn(text) : MessagesIn(text);
 }
 
 // An opaque may be used again when it has been answered.

@@ -48,6 +48,7 @@ class FrameTracker {
     std::deque<std::pair<uint64_t, uint64_t>> unread;  // where a frame ends, and its number
   };
   Frame Describe(uint64_t pipe, Bytes bytes);
+  std::vector<std::string> NamesIn(std::string_view text) const;
   uint64_t ExchangeOf(uint64_t pipe, int32_t opaque, bool reply);
 
   MessageNaming naming_ = MessageNaming::kByBody;

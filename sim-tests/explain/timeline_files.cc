@@ -198,6 +198,10 @@ std::string TimelineAsJson(const Timeline& timeline, const RunFacts& facts) {
   Field(json, "summary", facts.summary);
   json.Key("replicas");
   json.Bool(facts.has_replicas);
+  if (facts.is_served) {
+    json.Key("served");
+    json.Bool(true);
+  }
   Objects(json, "odds", facts.odds, [&](const Odds& odds) {
     Field(json, "t", odds.at.ns);
     Field(json, "runs", odds.runs);

@@ -21,6 +21,7 @@ struct RunFacts {
   std::string title;    // "seed 17"
   std::string summary;  // one line
   bool has_replicas = false;
+  bool is_served = false;  // It had real clients: spec/sim/serve.md.
   std::vector<Odds> odds;
 };
 

@@ -86,7 +86,8 @@ Result<ShownRun> RunToShow(const std::string& path) {
   shown.run.recording.title = std::filesystem::path(path).filename();
   shown.facts = {.title = shown.run.recording.title,
                  .summary = fmt::format("{}; {}", report.run.Verdict(), report.run.Summary()),
-                 .has_replicas = clients->setup().members() > 1};
+                 .has_replicas = clients->setup().members() > 1,
+                 .is_served = true};
   return shown;
 }
 

@@ -46,10 +46,14 @@ await simulate("recording later.run --out later.recording");
 await simulate("fork green.recording --at 12 --fault lose-disk --on broker-a --out red.recording");
 await simulate("shrink red.recording --out small.run");
 await simulate("recording small.run --odds 2 --out small.recording");
+const send = `${join(process.env.BIN, "mqadmin")} sendMessage -t orders -p hello`;
+const sent = await simulate(`serve --faults none --record served.run -- ${send}`);
+await simulate("recording served.run");
 const green = await show(
   `green.recording --beside later.recording --simulator ${join(process.env.BIN, "rmq-sim")}`,
 );
 const red = await show("red.recording --beside small.recording");
+const served = await show("served.run.recording");
 
 const chosen = (page) => page.getByRole("option", { selected: true }).and(page.locator(".event"));
 const inView = async (page) =>
@@ -67,6 +71,15 @@ journey("row 55: a red run opens with its first violation chosen", async (open) 
   const clean = await open(green, "brokers");
   await clean.goto(green.url);
   await clean.getByRole("heading", { name: "Overview" }).waitFor();
+});
+
+journey("a served run traces a message by its id, and shows only its own checks", async (open) => {
+  const page = await open(served, `run/messages?q=${sent.match(/SEND_OK +(\w+)/)[1]}`);
+  await until(async () => (await steps(page)).includes("To a replica"));
+  await follow(page, "Invariants");
+  await row(page, "I11", "No violation").waitFor();
+  assert.equal(await row(page, "I14").count(), 0);
+  assert.equal(await page.getByRole("button", { name: "Fork here" }).count(), 0);
 });
 
 journey("row 55: zoom, step and bookmarks, all in the address", async (open) => {

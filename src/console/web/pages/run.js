@@ -44,8 +44,14 @@ const INVARIANTS = [
   ["I21", t`Each error and each dropped message has a cause`],
 ];
 
+// What a run with real clients checks: spec/sim/serve.md.
+const OF_SERVED_RUNS = ["I1", "I2", "I3", "I4", "I11", "I13", "I21"];
+
 async function invariants(run) {
-  const checked = INVARIANTS.filter(([, , ofReplicas]) => !ofReplicas || run.hasReplicas);
+  const checked = INVARIANTS.filter(
+    ([name, , ofReplicas]) =>
+      (!ofReplicas || run.hasReplicas) && (!run.isServed || OF_SERVED_RUNS.includes(name)),
+  );
   const demands = new Map(checked);
   const names = new Set([...demands.keys(), ...run.violations.map(({ checker }) => checker)]);
   const rows = [...names].map((name) => ({
@@ -85,7 +91,7 @@ async function invariants(run) {
         t`A violation has the time at which it was noticed. The run of a record ends with its failure.`,
       ),
     ),
-    run.violations.length > 0 && card(t`When did it go wrong?`, odds(run)),
+    run.violations.length > 0 && !run.isServed && card(t`When did it go wrong?`, odds(run)),
   ];
 }
 
@@ -119,7 +125,7 @@ export async function run({ query }) {
       broken.size
         ? badge(t`Breaks ${[...broken].join(", ")}`, "bad")
         : badge(t`No violation`, "good"),
-      button(t`Fork here`, () => forkForm(run, number, recording)),
+      !run.isServed && button(t`Fork here`, () => forkForm(run, number, recording)),
     ),
     await tabs(t`Run`, ["run"], {
       timeline: [t`Timeline`, () => timeline(run, recording)],

@@ -115,7 +115,7 @@ async function schedule(number, { runs }) {
       "header.row",
       h("h2.grow", runs[number].title),
       isShort && button(t`Copy as a test`, () => copy(asTest(script))),
-      h("a.button", download, t`Download the script`),
+      lines > 0 && h("a.button", download, t`Download the script`),
     ),
     facts([
       [t`Faults`, count(run.faults.length)],

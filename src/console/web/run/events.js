@@ -17,6 +17,7 @@ export class Run {
     this.title = recorded.title;
     this.summary = recorded.summary;
     this.hasReplicas = recorded.replicas;
+    this.isServed = recorded.served ?? false;
     this.odds = recorded.odds ?? [];
     this.end = lastMomentOf(recorded);
     this.lanes = recorded.lanes.map((lane, number) => this.makeLane(lane, number));
