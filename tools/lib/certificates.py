@@ -11,6 +11,12 @@ from unittest import mock
 from lib import servers
 
 
+def java_tls_options(trusted: Path) -> list[str]:
+    """With these Java's remoting client checks the servers' certificate."""
+    return ["-Dtls.enable=true", "-Dtls.test.mode.enable=false", "-Dtls.client.authServer=true",
+            f"-Dtls.client.trustCertPath={trusted}"]
+
+
 class Authority:
     """Issues the certificate of all servers, for 127.0.0.1."""
 
@@ -44,9 +50,7 @@ class Authority:
             raise servers.Trouble(f"a TLS handshake at port {port}: {error}") from error
 
     def client_options(self) -> list[str]:
-        """With these Java's remoting client checks the servers' certificate."""
-        return ["-Dtls.enable=true", "-Dtls.test.mode.enable=false", "-Dtls.client.authServer=true",
-                f"-Dtls.client.trustCertPath={self.certificate}"]
+        return java_tls_options(self.certificate)
 
     def used_by_servers(self, mode: str) -> contextlib.AbstractContextManager[Any]:
         """Meanwhile our programs start with TLS. Replicas take nothing else."""

@@ -69,7 +69,7 @@ def apache_load(group: Group, client: str) -> Iterator[list[Sender]]:
     finally:
         process.kill()
     verdict = "\n".join(line for line in acks.read_text().splitlines()
-                        if not line.startswith(("acked ", "consumed ")))
+                        if not line.startswith(("acked ", "consumed ", "again ", "stopped")))
     print(verdict)
     if process.returncode != 0:
         raise servers.Trouble(verdict)

@@ -51,7 +51,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add("--keep", action="store_true", help="keep the directories of cases that pass")
     add("--dir", type=path, help="make these directories there, and keep them")
 
-    add = parser.getgroup("failover*, controller_mode, restarts and kill9").addoption
+    add = parser.getgroup("failover*, controller_mode, restarts, kill9 and served").addoption
     add("--kills", type=count)
     add("--rounds", type=count)
     add("--stops", type=count, default=3, help="clean stops of a broker")

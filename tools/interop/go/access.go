@@ -25,7 +25,7 @@ var (
 	}
 )
 
-// More options of these users' clients. tls.go fills them.
+// More options of these users' clients, and of those of `steady`. tls.go fills them.
 var (
 	producerTransport []producer.Option
 	consumerTransport []consumer.Option

@@ -35,6 +35,7 @@ func main() {
 	flag.IntVar(&s.count, "count", 10_000, "messages of each scenario")
 	flag.DurationVar(&s.deadline, "deadline", time.Minute, "longest wait of a scenario")
 	failover := flag.Bool("failover", false, "send and consume until the input ends: for tools/failover")
+	steadyTopic := flag.String("steady", "", "the same on this topic, slowly and with default settings")
 	access := flag.Bool("access", false, "try users with and without rights: for tools/interop/access")
 	flag.Parse()
 	if os.Getenv("INTEROP_SHOW") == "" {
@@ -44,6 +45,10 @@ func main() {
 	r := &report{}
 	if *access {
 		runAccess(s, r)
+		os.Exit(r.failed)
+	}
+	if *steadyTopic != "" {
+		r.run("steady", func() (string, error) { return steady(s, *steadyTopic) })
 		os.Exit(r.failed)
 	}
 	c, err := newCluster(s)

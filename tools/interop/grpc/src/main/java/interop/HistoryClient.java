@@ -2,10 +2,13 @@ package interop;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -22,9 +25,13 @@ import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.java.message.MessageViewImpl;
 
-/** Java's loads for tools/failover_clients, which describes the output and the constants. */
+/**
+ * Java's loads for the system tests served and failover_clients, which describes the output and the
+ * constants. It prints "corrupt N" for a wrong key or body. A line on its input ends the sends, and it
+ * prints "stopped".
+ */
 public final class HistoryClient {
-  private static final long PAUSE_MILLIS = 200;
+  private static final long PAUSE_MILLIS = Long.getLong("pause.millis", 200);
   private static final int REFUSE_EVERY = 10;
   private static final int MESSAGE_GROUPS = 7;
 
@@ -41,6 +48,8 @@ public final class HistoryClient {
           .setClientConfiguration(Trial.defaults()).setTopics(loads).build();
       for (String load : loads) {
         switch (load) {
+          case "push" -> push(load, view -> true);
+          case "simple" -> receiveAndAck(load);
           case "fifo_push" -> push(load, HistoryClient::accepts);
           case "dead_push" -> push(load, view -> false);
           case "fifo_simple" -> receiveInOrder(load);
@@ -49,26 +58,38 @@ public final class HistoryClient {
           default -> throw new IllegalArgumentException(load);
         }
       }
-      for (String load : loads) send(producer, load);
+      List<ExecutorService> senders = new ArrayList<>();
+      for (String load : loads) senders.add(send(producer, load));
+      if (System.in.read() >= 0) stop(senders);
     } catch (Exception e) {
       e.printStackTrace();
       Runtime.getRuntime().halt(1);
     }
   }
 
-  private static void repeat(Step step) {
-    Executors.newSingleThreadScheduledExecutor().scheduleWithFixedDelay(() -> {
+  private static void stop(List<ExecutorService> senders) throws InterruptedException {
+    senders.forEach(ExecutorService::shutdown);
+    for (ExecutorService sender : senders) {
+      Check.that(sender.awaitTermination(1, TimeUnit.MINUTES), "a send does not end");
+    }
+    System.out.println("stopped");
+  }
+
+  private static ExecutorService repeat(Step step) {
+    var executor = Executors.newSingleThreadScheduledExecutor();
+    executor.scheduleWithFixedDelay(() -> {
       try {
         step.run();
       } catch (ClientException | RuntimeException e) {
         System.err.println(e);
       }
     }, 0, PAUSE_MILLIS, TimeUnit.MILLISECONDS);
+    return executor;
   }
 
-  private static void send(Producer producer, String load) {
+  private static ExecutorService send(Producer producer, String load) {
     AtomicInteger serial = new AtomicInteger();
-    repeat(() -> {
+    return repeat(() -> {
       int number = serial.incrementAndGet();
       String text = String.valueOf(number);
       var message = Trial.CLIENTS.newMessageBuilder().setTopic(load).setKeys(text)
@@ -80,6 +101,11 @@ public final class HistoryClient {
   }
 
   private static void record(String load, String word, Delivery delivery) {
+    String text = String.valueOf(delivery.number());
+    if (!delivery.keys().equals(List.of(text))
+        || !text.equals(new String(delivery.body(), StandardCharsets.UTF_8))) {
+      System.out.println("corrupt " + text);
+    }
     String handle = delivery.view() instanceof MessageViewImpl view
         ? view.getReceiptHandle() : delivery.properties().get("POP_CK");
     System.out.println(
@@ -98,6 +124,16 @@ public final class HistoryClient {
           record(load, success ? "consumed" : "refused", Delivery.of(view));
           return success ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
         }).build();
+  }
+
+  private static void receiveAndAck(String load) throws ClientException {
+    SimpleConsumer consumer = Trial.defaultSimpleConsumer(load, load);
+    repeat(() -> {
+      for (MessageView view : consumer.receive(16, Trial.SHORT_LEASE)) {
+        record(load, "consumed", Delivery.of(view));
+        consumer.ack(view);
+      }
+    });
   }
 
   /** After a refusal, the rest of that message group in the batch is refused too. */
