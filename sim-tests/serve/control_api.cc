@@ -83,14 +83,16 @@ http::Response ControlApi::Handle(Context& ctx, const http::Request& request) {
     refusal.headers.emplace_back("Allow", method);
     return refusal;
   }
+  if (path == "/report") {
+    Results results;
+    report_().PutInto(results);
+    return JsonResponse(200, results.Finish());
+  }
+  const auto alone = one_change_.Lock(ctx);
+  if (!alone.has_value()) return ResponseOf(Fail(alone.error()));
   if (path == "/heal") return ResponseOf(Heal(ctx, request));
   if (path == "/advance") return ResponseOf(Advance(ctx, request));
-  if (kind != names.end()) {
-    return ResponseOf(InjectFault(ctx, static_cast<FaultKind>(kind - names.begin()), request));
-  }
-  Results results;
-  report_().PutInto(results);
-  return JsonResponse(200, results.Finish());
+  return ResponseOf(InjectFault(ctx, static_cast<FaultKind>(kind - names.begin()), request));
 }
 
 Result<std::string> ControlApi::InjectFault(Context& ctx, FaultKind kind,

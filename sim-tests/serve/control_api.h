@@ -31,6 +31,7 @@ class ControlApi {
   Gateway& gateway_;
   const std::function<ServedReport()> report_;
   nanoseconds advanced_{0};
+  runtime::Mutex one_change_;  // A fault or a jump of time would keep a heal from its deadline.
 };
 
 // All jumps of a run together are no longer than this.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <ranges>
 
 #include "wire/message_properties.h"
@@ -58,10 +59,12 @@ TrackedMessage* MessageLedger::Sent(const Path& path, std::string_view topic,
   if (++message->sends > 1 && message->resent_because.fault == 0) {
     // A send may fail long after a fault has ended: a replica catches up, or a route is stale.
     const Tick since = message->is_acknowledged ? message->first_sent_at : Tick{};
-    message->resent_because =
-        message->lost_answer != 0
-            ? Reason{message->lost_answer, kAnswerWasLost}
-            : Reason{faults_.LastBetween(message->path, since, now), kSentAgain};
+    // The first send may arrive last, from a broker that stood still.
+    const int fault = std::max(faults_.LastBetween(message->path, since, now),
+                               faults_.LastBetween(path, since, now));
+    message->resent_because = message->lost_answer != 0
+                                  ? Reason{message->lost_answer, kAnswerWasLost}
+                                  : Reason{fault, kSentAgain};
   }
   message->path = path;
   return message;

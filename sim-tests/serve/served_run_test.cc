@@ -152,6 +152,19 @@ TEST(ServedRun, AdvancingTimeBringsADelayedMessage) {
   }
 }
 
+// SERVE-6. The jump would pass the deadline by which the cluster has to settle.
+TEST(ServedRun, AnAdvanceWaitsForAHeal) {
+  ScriptedClients clients;
+  clients.Http("POST /faults/pause?seconds=5");
+  const uint32_t heal = clients.Http("POST /heal");
+  clients.Http("POST /advance?seconds=3600");
+  clients.Wait(seconds(3620));
+  const ServedReport report = clients.Run(SetupWith(Replication::kMasterSlave));
+  EXPECT_EQ(report.run.Verdict(), "passed");
+  EXPECT_GT(report.faults.at(1).at, Tick{} + kStartUp + seconds(5));
+  EXPECT_THAT(clients.answer(heal), HasSubstr("has settled"));
+}
+
 // SERVE-6.
 TEST(ServedRun, TheApiSaysWhatIsWrongWithARequest) {
   ScriptedClients clients;
