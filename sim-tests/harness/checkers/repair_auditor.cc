@@ -31,7 +31,8 @@ constexpr auto kRepairRules = [] {
       {"store: a queue snapshot is damaged", kDamage | kRot},
       {"store: a queue snapshot disagrees with the checkpoint",
        kCrash | kFailedDisk | kDamage | kRot | kFailedRead},
-      {"store: where a damaged queue ended is guessed", kFailingDisk | kFailedRead},
+      // Only a rebuild guesses. It also reads the unsynced files that a power cut has torn.
+      {"store: where a damaged queue ended is guessed", kFailingDisk | kFailedRead | kPowerCut},
       {"store: a wrong unit is found right in the log", kDamage | kRot},
       {"store: the scrubber finds a queue that differs from the log", kDamage},
       {"store: a page of a queue is corrupt", kFailedDisk | kDamage | kRot},
