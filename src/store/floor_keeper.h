@@ -9,7 +9,6 @@
 
 #include "runtime/mutex.h"
 #include "store/store_state.h"
-#include "store/write/appender.h"
 #include "store/write/checkpointer.h"
 
 namespace rmq::store {

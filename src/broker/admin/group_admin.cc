@@ -377,8 +377,10 @@ Answer GroupAdmin::GroupsOfTopic(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryTopicConsumeByWhoRequestHeader>());
   wire::GroupList body;
   body.group_list = metadata_.offsets().GroupsOf(header.topic);
-  for (const BoundGroup& group : BoundGroups(metadata_, header.topic)) {
-    if (!header.topic.empty()) body.group_list.insert(group.name);
+  if (!header.topic.empty()) {  // BoundGroups would return those of all topics.
+    for (const BoundGroup& group : BoundGroups(metadata_, header.topic)) {
+      body.group_list.insert(group.name);
+    }
   }
   for (const auto& [name, group] : metadata_.clients().consumers()) {
     if (group.subscriptions.contains(header.topic)) body.group_list.insert(name);
