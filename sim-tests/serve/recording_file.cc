@@ -208,7 +208,7 @@ void RecordedClients::ReadNextInput() {
     return;
   }
   std::string_view fields = std::string_view(*frame).substr(1);
-  Placed& next = next_.emplace();
+  Placed& next = next_.emplace(Placed{});
   next.at = Tick{TakeNumber<int64_t>(fields)};
   next.hash = TakeNumber<uint32_t>(fields);
   next.input.kind = static_cast<Input::Kind>(TakeNumber<uint8_t>(fields));
