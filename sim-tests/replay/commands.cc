@@ -25,11 +25,6 @@ namespace {
 
 constexpr size_t kReadable = 100;  // lines
 
-int Refuse(const Error& error) {
-  fmt::print(stderr, "rmq-sim: {}\n", error.message());
-  return 2;
-}
-
 // "p0/1#17" and "broker-a/t0/3" in a line.
 std::set<std::string_view> NamesIn(std::string_view line) {
   constexpr std::string_view kBetween = " '\",;()";
@@ -252,7 +247,7 @@ std::string WhyNotForked(const Timeline& timeline, const RecordingOptions& optio
 // recorded one.
 int ReplayAndTell(const std::string& path, SwarmOptions options, Story& story, Results& results) {
   const Result<RunRecord> record = RunRecord::Load(path);
-  if (!record.has_value()) return Refuse(record.error());
+  if (!record.has_value()) return PrintRefusal(record.error().message());
   std::fflush(stdout);  // The run may end the process.
   const bool is_logged = options.log_sink != nullptr;
   if (is_logged) {
@@ -274,10 +269,15 @@ int ReplayAndTell(const std::string& path, SwarmOptions options, Story& story, R
 
 }  // namespace
 
+int PrintRefusal(std::string_view why) {
+  fmt::print(stderr, "rmq-sim: {}\n", why);
+  return 2;
+}
+
 bool RecordSeed(uint64_t seed, const std::string& path) {
   const RunRecord record = RunTrials(RunSwarmSeed, {{.seed = seed}}).front();
   const Result<void> saved = record.Save(path);
-  if (!saved.has_value()) return Refuse(saved.error()) == 0;
+  if (!saved.has_value()) return PrintRefusal(saved.error().message()) == 0;
   fmt::print("recorded in {}\n", path);
   return true;
 }
@@ -289,7 +289,7 @@ int Replay(const std::string& path, SwarmOptions options, Results& results) {
 
 int Explain(const std::string& path, const std::string& page, const std::string& perfetto) {
   const Result<RunRecord> record = RunRecord::Load(path);
-  if (!record.has_value()) return Refuse(record.error());
+  if (!record.has_value()) return PrintRefusal(record.error().message());
   Shown shown = RunToShow(*record, 0);
   const SwarmReport& report = shown.run.report;
   Timeline& timeline = shown.run.timeline;
@@ -308,7 +308,7 @@ int WritePages(const Timeline& timeline, const RunFacts& facts, const std::strin
   if (saved.has_value() && !perfetto.empty()) {
     saved = WriteWhole(perfetto, TimelineForPerfetto(timeline));
   }
-  if (!saved.has_value()) return Refuse(saved.error());
+  if (!saved.has_value()) return PrintRefusal(saved.error().message());
   fmt::print("{} events: open {}\n", timeline.events().size(), page);
   if (!perfetto.empty()) fmt::print("open {} in Perfetto\n", perfetto);
   return 0;
@@ -318,7 +318,7 @@ int WriteRecording(const RecordingOptions& options) {
   std::optional<RunRecord> record;
   if (options.path.has_value()) {
     Result<RunRecord> loaded = RunRecord::Load(*options.path);
-    if (!loaded.has_value()) return Refuse(loaded.error());
+    if (!loaded.has_value()) return PrintRefusal(loaded.error().message());
     record = *std::move(loaded);
   }
   if (options.fork.has_value()) {
@@ -350,7 +350,7 @@ int WriteRecording(const RecordingOptions& options) {
   recording.script = shown.record.ToScript();
   recording.timeline = TimelineAsJson(timeline, shown.facts);
   const Result<void> saved = WriteWhole(options.out, recording.ToText());
-  if (!saved.has_value()) return Refuse(saved.error());
+  if (!saved.has_value()) return PrintRefusal(saved.error().message());
   fmt::print("{} moments, {} events: mqconsole --recording {} --simulator {}\n",
              recording.frames.size(), timeline.events().size(), options.out,
              program_invocation_name);
@@ -363,7 +363,7 @@ int WriteRecording(const RecordingOptions& options) {
 int ShrinkRecord(const std::string& path, const std::string& out, const ShrinkOptions& options,
                  Results& results) {
   const Result<RunRecord> record = RunRecord::Load(path);
-  if (!record.has_value()) return Refuse(record.error());
+  if (!record.has_value()) return PrintRefusal(record.error().message());
   ShrinkOptions told = options;
   // Where nobody looks on, only what people count.
   const bool watched = ::isatty(STDERR_FILENO) != 0;
@@ -375,10 +375,10 @@ int ShrinkRecord(const std::string& path, const std::string& out, const ShrinkOp
                watched ? "" : "\n");
   };
   const Result<Shrunk> shrunk = Shrink(RunSwarmSeed, *record, told);
-  if (!shrunk.has_value()) return Refuse(shrunk.error());
+  if (!shrunk.has_value()) return PrintRefusal(shrunk.error().message());
   const std::string script = shrunk->record.ToScript();
   Result<void> saved = WriteWhole(out, script);
-  if (!saved.has_value()) return Refuse(saved.error());
+  if (!saved.has_value()) return PrintRefusal(saved.error().message());
   const Size left = SizeOf(shrunk->record.draws);
   fmt::print("\n{} runs, {} CPU s: from {} to {}\n", shrunk->runs, shrunk->cpu_seconds,
              SizeOf(record->draws).ToString(), left.ToString());
@@ -391,7 +391,7 @@ int ShrinkRecord(const std::string& path, const std::string& out, const ShrinkOp
   const int code = ReplayAndTell(out, {}, story, results);
   if (code == 2) return code;
   saved = WriteWhole(out, story.AsComment() + script);
-  if (!saved.has_value()) return Refuse(saved.error());
+  if (!saved.has_value()) return PrintRefusal(saved.error().message());
   fmt::print("next: {} explain {}\n", program_invocation_name, out);
   return 0;
 }

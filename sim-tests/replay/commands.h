@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "explain/timeline_files.h"
 #include "harness/faults/added_faults.h"
@@ -9,6 +10,9 @@
 #include "replay/shrink.h"
 
 namespace rmq::simtest {
+
+// Says on stderr why a command or a file is wrong, and returns the exit code for that.
+int PrintRefusal(std::string_view why);
 
 // Runs a seed once more, in a process of its own, and writes it down. False: it can't be written.
 bool RecordSeed(uint64_t seed, const std::string& path);

@@ -1,9 +1,9 @@
 #include "serve/broker_tap.h"
 
 #include <algorithm>
-#include <cstring>
-#include <optional>
 #include <string>
+
+#include "runtime/rewound_stream.h"
 
 namespace rmq::simtest {
 namespace {
@@ -47,38 +47,34 @@ void ForEachAnswer(FrameCutter& cutter, std::span<const Slice> parts, size_t cou
   }
 }
 
-class BrokerTap final : public runtime::Stream {
+// The broker reads the frames that have passed as the rewound bytes.
+class BrokerTap final : public runtime::RewoundStream {
  public:
-  BrokerTap(sim::Process& process, runtime::Executor& executor, std::unique_ptr<Stream> inner,
-            RequestWatch watch)
-      : process_(process),
-        executor_(&executor),
-        inner_(std::move(inner)),
+  // `inner` is the stream that `owner` holds.
+  BrokerTap(sim::Process& process, runtime::Executor& executor, Stream& inner,
+            std::unique_ptr<Stream> owner, RequestWatch watch)
+      : RewoundStream(executor, {}, std::move(owner)),
+        process_(process),
+        inner_(inner),
         watch_(std::move(watch)) {}
 
   Result<size_t> TryRead(std::span<std::byte> into) override {
     if (!process_.alive()) return Fail(ErrorCode::kClosed);
-    while (passed_.empty()) {
+    while (unread_bytes_ == 0) {
       // The caller's buffer serves as scratch: all of it is copied before it is filled.
-      RMQ_TRY(const size_t count, inner_->TryRead(into));
+      RMQ_TRY(const size_t count, inner_.TryRead(into));
       if (count == 0) return 0;
-      const std::string others =
-          requests_.Add(AsText(into.first(count)), [this](const Bytes& frame) { Pass(frame); });
-      passed_ += others;
+      std::string passed;
+      const std::string others = requests_.Add(AsText(into.first(count)),
+                                               [&](const Bytes& frame) { Pass(frame, passed); });
+      passed += others;
       if (!others.empty()) watch_.LoseTrack();
+      unread_bytes_ = passed.size();
+      Rewind(std::move(passed));
     }
-    const size_t count = std::min(passed_.size(), into.size());
-    std::memcpy(into.data(), passed_.data(), count);
-    passed_.erase(0, count);
+    RMQ_TRY(const size_t count, RewoundStream::TryRead(into));
+    unread_bytes_ -= count;
     return count;
-  }
-
-  void WhenReadable(UniqueFunction<void()> ready) override {
-    if (soon_.has_value()) soon_->Disarm();
-    if (passed_.empty() || !ready) return inner_->WhenReadable(std::move(ready));
-    inner_->WhenReadable(nullptr);
-    if (!soon_.has_value()) soon_.emplace(*executor_);
-    soon_->Arm(executor_->Now(), std::move(ready));
   }
 
   // A lost answer takes the other answers of its write along, and the connection.
@@ -96,7 +92,7 @@ class BrokerTap final : public runtime::Stream {
     if (is_broken_) {
       Abort();
     } else {
-      RMQ_TRY(count, inner_->TryWrite(from));
+      RMQ_TRY(count, inner_.TryWrite(from));
     }
     ForEachAnswer(answers_, from, count, [this](const wire::RemotingCommand& answer) {
       watch_.Answered(answer, /*is_lost=*/is_broken_);
@@ -105,36 +101,21 @@ class BrokerTap final : public runtime::Stream {
   }
 
   void Abort() override {
-    passed_.clear();
-    inner_->Abort();
+    unread_bytes_ = 0;
+    RewoundStream::Abort();
   }
-  void Leave() override {
-    soon_.reset();
-    inner_->Leave();
-  }
-  Result<void> Join(runtime::Executor& executor) override {
-    executor_ = &executor;
-    return inner_->Join(executor);
-  }
-
-  void WhenWritable(UniqueFunction<void()> ready) override {
-    inner_->WhenWritable(std::move(ready));
-  }
-  void CloseWrite() override { inner_->CloseWrite(); }
-  [[nodiscard]] Endpoint local() const override { return inner_->local(); }
-  [[nodiscard]] Endpoint peer() const override { return inner_->peer(); }
-  [[nodiscard]] bool encrypted() const override { return inner_->encrypted(); }
+  [[nodiscard]] bool encrypted() const override { return inner_.encrypted(); }
 
  private:
-  void Pass(const Bytes& frame) {
+  void Pass(const Bytes& frame, std::string& passed) {
     auto request = wire::DecodeFrame(frame);
     const bool is_request = request.has_value() && !request->IsResponse();
     switch (is_request ? watch_.Requested(*request) : RequestWatch::Fate::kPasses) {
       case RequestWatch::Fate::kPasses:
-        passed_ += frame.text();
+        passed += frame.text();
         break;
       case RequestWatch::Fate::kChanged:
-        passed_ += wire::EncodeFrame(*request);
+        passed += wire::EncodeFrame(*request);
         break;
       case RequestWatch::Fate::kDropped:
         break;
@@ -142,13 +123,11 @@ class BrokerTap final : public runtime::Stream {
   }
 
   sim::Process& process_;
-  runtime::Executor* executor_;
-  const std::unique_ptr<Stream> inner_;
+  Stream& inner_;
   RequestWatch watch_;
   FrameCutter requests_;
   FrameCutter answers_;
-  std::string passed_;                  // for the broker to read
-  std::optional<runtime::Timer> soon_;  // Calls the broker while passed_ has bytes.
+  size_t unread_bytes_ = 0;  // of the rewound ones
   bool is_broken_ = false;
 };
 
@@ -157,7 +136,9 @@ class BrokerTap final : public runtime::Stream {
 std::unique_ptr<runtime::Stream> TapBrokerStream(sim::Process& process, runtime::Executor& executor,
                                                  std::unique_ptr<runtime::Stream> accepted,
                                                  RequestWatch watch) {
-  return std::make_unique<BrokerTap>(process, executor, std::move(accepted), std::move(watch));
+  runtime::Stream& inner = *accepted;
+  return std::make_unique<BrokerTap>(process, executor, inner, std::move(accepted),
+                                     std::move(watch));
 }
 
 }  // namespace rmq::simtest

@@ -125,14 +125,14 @@ bool MessageLedger::MayHaveLostSince(int broker, int cuts, bool is_acknowledged)
 void MessageLedger::Delivered(const Path& path, const GroupQueue& queue, Way way,
                               const wire::StoredMessage& record, Tick began) {
   if (wire::IsSystemTopic(record.topic)) return;
-  const std::string id(PropertyOf(record.properties, wire::kPropertyUniqKey));
-  if (!has_unknown_messages_ && !by_id_.contains({id, sim::HashBytes(record.body)})) {
+  TrackedMessage* const message = Find(record);
+  if (message == nullptr) {
+    const std::string id(PropertyOf(record.properties, wire::kPropertyUniqKey));
+    if (has_unknown_messages_ || by_id_.contains({id, sim::HashBytes(record.body)})) return;
     return oracle_.Report("I2", fmt::format("group {} got {:?} of {}, which was never sent with "
                                             "that body",
                                             queue.group, id, record.topic));
   }
-  TrackedMessage* const message = Find(record);
-  if (message == nullptr) return;
   NotePlace(queue.broker, record.physical_offset.value, *message, /*is_acknowledged=*/false);
 
   Consumption& consumption = message->consumption[queue.group];

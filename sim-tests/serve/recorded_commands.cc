@@ -19,11 +19,6 @@ namespace {
 
 constexpr int kViolationsToldAtOnce = 5;
 
-int RefuseRecording(const Error& error) {
-  fmt::print(stderr, "rmq-sim: {}\n", error.message());
-  return 2;
-}
-
 Error RunsDifferently(const std::string& path, Tick since) {
   return {
       ErrorCode::kInvalidArgument,
@@ -105,7 +100,7 @@ ServedRunOptions TellingOnStderr() {
 
 int ReplayServed(const std::string& path, const SwarmOptions& observers, Results& results) {
   const auto clients = RecordedClients::Open(path);
-  if (!clients.has_value()) return RefuseRecording(clients.error());
+  if (!clients.has_value()) return PrintRefusal(clients.error().message());
   const Ending ending = (*clients)->ending();
   ServedRunOptions options = TellingOnStderr();
   options.observers = observers;
@@ -116,7 +111,7 @@ int ReplayServed(const std::string& path, const SwarmOptions& observers, Results
   const ServedReport report = RunServed((*clients)->setup(), **clients, options);
   CatchDeath(SIG_DFL);
   if (report.run.run.hash != ending.hash) {
-    return RefuseRecording(RunsDifferently(path, report.run.run.time));
+    return PrintRefusal(RunsDifferently(path, report.run.run.time).message());
   }
   fmt::print("{}the same run as the recorded one\n", report.ToText());
   report.PutInto(results);
@@ -125,17 +120,17 @@ int ReplayServed(const std::string& path, const SwarmOptions& observers, Results
 
 int ExplainServed(const std::string& path, const std::string& page, const std::string& perfetto) {
   const Result<ShownRun> shown = RunToShow(path);
-  if (!shown.has_value()) return RefuseRecording(shown.error());
+  if (!shown.has_value()) return PrintRefusal(shown.error().message());
   return WritePages(shown->run.timeline, shown->facts, page, perfetto);
 }
 
 int WriteServedRecording(const std::string& path, const std::string& out) {
   Result<ShownRun> shown = RunToShow(path);
-  if (!shown.has_value()) return RefuseRecording(shown.error());
+  if (!shown.has_value()) return PrintRefusal(shown.error().message());
   console::Recording& recording = shown->run.recording;
   recording.timeline = TimelineAsJson(shown->run.timeline, shown->facts);
   const Result<void> saved = WriteWhole(out, recording.ToText());
-  if (!saved.has_value()) return RefuseRecording(saved.error());
+  if (!saved.has_value()) return PrintRefusal(saved.error().message());
   fmt::print("{} moments, {} events: mqconsole --recording {}\n", recording.frames.size(),
              shown->run.timeline.events().size(), out);
   return 0;

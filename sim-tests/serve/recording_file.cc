@@ -13,6 +13,7 @@
 
 #include "base/version.h"
 #include "replay/run_record.h"
+#include "wire/binary_reader.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 
@@ -37,12 +38,8 @@ uint32_t ShortHash(sim::Simulation& sim) {
   return static_cast<uint32_t>(sim.hash().value().low);
 }
 
-// Takes a number off the front of `bytes`. REQUIRES: they are long enough.
-template <typename Number>
-Number TakeNumber(std::string_view& bytes) {
-  const auto number = LoadBigEndian<Number>(AsBytes(bytes).data());
-  bytes.remove_prefix(sizeof number);
-  return number;
+wire::BinaryReader FieldsOf(std::string_view bytes) {
+  return {AsBytes(bytes).data(), 0, bytes.size()};
 }
 
 bool ReadMagic(std::istream& file) {
@@ -170,15 +167,16 @@ Result<void> RecordedClients::FindEnding() {
   const std::streampos first_input = file_.tellg();
   for (;;) {
     RMQ_TRY(const std::string frame, ReadFrame());
-    std::string_view fields = std::string_view(frame).substr(1);
-    if (frame.front() == kInputFrame && fields.size() >= kInputFieldBytes) continue;
-    if (frame.front() != kEndingFrame || fields.size() != kEndingBytes) {
+    const std::string_view contents = std::string_view(frame).substr(1);
+    if (frame.front() == kInputFrame && contents.size() >= kInputFieldBytes) continue;
+    if (frame.front() != kEndingFrame || contents.size() != kEndingBytes) {
       return Fail(ErrorCode::kCorruption, "the recording has a frame of an unknown kind");
     }
-    ending_.hash.high = TakeNumber<uint64_t>(fields);
-    ending_.hash.low = TakeNumber<uint64_t>(fields);
-    ending_.steps = TakeNumber<uint64_t>(fields);
-    ending_.signal = TakeNumber<int32_t>(fields);
+    wire::BinaryReader fields = FieldsOf(contents);
+    ending_.hash.high = fields.Read<uint64_t>();
+    ending_.hash.low = fields.Read<uint64_t>();
+    ending_.steps = fields.Read<uint64_t>();
+    ending_.signal = fields.Read<int32_t>();
     file_.seekg(first_input);
     return {};
   }
@@ -191,12 +189,12 @@ Result<std::string> RecordedClients::ReadFrame() {
   };
   std::array<char, kFrameHeadBytes> head{};
   if (!file_.read(head.data(), head.size())) return IsCut();
-  std::string_view fields(head.data(), head.size());
-  const auto size = TakeNumber<uint32_t>(fields);
+  wire::BinaryReader fields = FieldsOf({head.data(), head.size()});
+  const auto size = fields.Read<uint32_t>();
   if (size == 0 || size > kLargestFrame) return damaged();
   std::string frame(size, '\0');
   if (!file_.read(frame.data(), size)) return IsCut();
-  if (wire::Crc32(AsBytes(frame)) != TakeNumber<uint32_t>(fields)) return damaged();
+  if (wire::Crc32(AsBytes(frame)) != fields.Read<uint32_t>()) return damaged();
   return frame;
 }
 
@@ -207,14 +205,14 @@ void RecordedClients::ReadNextInput() {
   if (!frame.has_value() || frame->front() != kInputFrame || frame->size() <= kInputFieldBytes) {
     return;
   }
-  std::string_view fields = std::string_view(*frame).substr(1);
+  wire::BinaryReader fields = FieldsOf(std::string_view(*frame).substr(1));
   Placed& next = next_.emplace(Placed{});
-  next.at = Tick{TakeNumber<int64_t>(fields)};
-  next.hash = TakeNumber<uint32_t>(fields);
-  next.input.kind = static_cast<Input::Kind>(TakeNumber<uint8_t>(fields));
-  next.input.connection = TakeNumber<uint32_t>(fields);
-  next.input.port = TakeNumber<uint16_t>(fields);
-  next.input.bytes = fields;
+  next.at = Tick{fields.Read<int64_t>()};
+  next.hash = fields.Read<uint32_t>();
+  next.input.kind = static_cast<Input::Kind>(fields.Read<uint8_t>());
+  next.input.connection = fields.Read<uint32_t>();
+  next.input.port = fields.Read<uint16_t>();
+  next.input.bytes = frame->substr(1 + kInputFieldBytes);
 }
 
 std::optional<Tick> RecordedClients::AwaitInput(sim::Simulation& sim, Tick next_event) {

@@ -205,12 +205,10 @@ void RequestWatch::Answered(const RemotingCommand& answer, bool is_lost) {
   const RequestCode code = pending.request.request_code();
   const bool succeeded = answer.response_code() == wire::ResponseCode::kSuccess;
   if (wire::IsSend(code)) {
-    if (succeeded) SendAnswered(pending, answer, is_lost);
+    if (succeeded) return SendAnswered(pending, answer, is_lost);
     for (const SentMessage& sent : pending.sent) {
-      if (!succeeded && sent.message != nullptr)
-        sent.message->refused_at = traffic_.cluster.sim().Now();
+      if (sent.message != nullptr) sent.message->refused_at = traffic_.cluster.sim().Now();
     }
-
   } else if (IsAck(code) && succeeded) {
     for (const auto& [queue, offset] : LeasesOf(pending.request)) {
       // A batch succeeds as a whole, also if some of its handles are stale.

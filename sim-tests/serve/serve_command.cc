@@ -11,6 +11,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "replay/commands.h"
 #include "replay/trial.h"
 #include "serve/live_clients.h"
 #include "serve/recorded_commands.h"
@@ -31,11 +32,6 @@ struct ServeOptions {
   std::optional<std::string> certificate;
   std::optional<std::vector<std::string>> command;
 };
-
-int RefuseToServe(std::string_view why) {
-  fmt::print(stderr, "rmq-sim: {}\n", why);
-  return kWrongCommand;
-}
 
 std::vector<FaultKind> TakeFaults(Arguments& arguments) {
   const auto names = RandomFaultNames();
@@ -193,21 +189,21 @@ int Serve(Arguments& arguments) {
   ServedRunOptions run = TellingOnStderr();
   TakeLog(arguments, sink, run.observers);
   if (!arguments.wrong().empty()) {
-    return RefuseToServe(fmt::format("serve: {}; see `rmq-sim help`", arguments.wrong()));
+    return PrintRefusal(fmt::format("serve: {}; see `rmq-sim help`", arguments.wrong()));
   }
   // No file of an earlier run may pass for this one's.
   for (const auto& path : {options.json, options.certificate}) {
     const Result<void> emptied = path.has_value() ? WriteWhole(*path, "") : Result<void>();
-    if (!emptied.has_value()) return RefuseToServe(emptied.error().message());
+    if (!emptied.has_value()) return PrintRefusal(emptied.error().message());
   }
   auto ports = ListenAtPorts(options.setup);
-  if (!ports.has_value()) return RefuseToServe(ports.error().message());
+  if (!ports.has_value()) return PrintRefusal(ports.error().message());
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   const auto whole_ms = std::chrono::floor<milliseconds>(wall);
   const auto now = LiveClients::Clock::now() - (wall - whole_ms);
   options.setup.start_ms = (whole_ms - kStartUp).count();
   auto recording = RecordingWriter::Create(options.record, options.setup);
-  if (!recording.has_value()) return RefuseToServe(recording.error().message());
+  if (!recording.has_value()) return PrintRefusal(recording.error().message());
 
   UserCommand command(options.command.value_or(std::vector<std::string>()));
   const auto ready = [&](std::string_view certificate) {
@@ -231,7 +227,7 @@ int Serve(Arguments& arguments) {
   command.End();
   recording->Finish({.hash = report.run.run.hash, .steps = report.run.run.steps});
   if (!report.was_ready) {
-    return RefuseToServe("the cluster does not start: " + report.run.violations.at(0).text);
+    return PrintRefusal("the cluster does not start: " + report.run.violations.at(0).text);
   }
   return Conclude(options, report, clients, *recording, command.exit_code());
 }
