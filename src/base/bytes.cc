@@ -1,6 +1,8 @@
 #include "base/bytes.h"
 
+#include <memory>
 #include <new>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -27,6 +29,13 @@ Bytes Bytes::Sub(size_t at, size_t size) const {
   Bytes part = *this;
   part.view_ = view_.subspan(at, size);
   return part;
+}
+
+void Bytes::Attach(std::unique_ptr<Attachment> attachment) {
+  RMQ_ASSERT(block_ != nullptr);
+  RMQ_ASSERT(block_->count.load(std::memory_order_relaxed) == 1);
+  RMQ_ASSERT(block_->attachment == nullptr);
+  block_->attachment = std::move(attachment);
 }
 
 void Bytes::Release() {

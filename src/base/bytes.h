@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -54,6 +55,12 @@ void AppendBigEndian(std::string& to, T value) {
 // atomic count) and may be handed to other executors. An empty Bytes owns nothing.
 class Bytes {
  public:
+  // Lives as long as a block, and is destroyed on the thread that drops the block's last share.
+  class Attachment {
+   public:
+    virtual ~Attachment() = default;
+  };
+
   Bytes() = default;
   static Bytes Copy(Slice from);
   static Bytes Copy(std::string_view from) { return Copy(AsBytes(from)); }
@@ -84,10 +91,13 @@ class Bytes {
   bool empty() const { return view_.empty(); }
   // Shares the block. REQUIRES: at + size <= this->size().
   Bytes Sub(size_t at, size_t size) const;
+  // REQUIRES: this is the only share of its block, and the block has no attachment.
+  void Attach(std::unique_ptr<Attachment> attachment);
 
  private:
   struct Block {
     std::atomic<uint32_t> count;
+    std::unique_ptr<Attachment> attachment;
   };
   static Bytes Allocate(size_t size);
   void Retain() {
