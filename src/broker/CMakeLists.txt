@@ -149,6 +149,7 @@ rmq_library(NAME broker
     tables/lite_progress.cc
     tables/lite_subscriptions.cc
     tables/message_floors.cc
+    admin/memory_use.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
@@ -185,6 +186,8 @@ rmq_test(NAME lite_test
     tables/grace_periods_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_recovery_test SRCS broker_for_test.cc recovery/recovery_test.cc
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+rmq_test(NAME broker_memory_test SRCS broker_for_test.cc memory_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME guard_test SRCS broker_for_test.cc guard/guard_test.cc request_run_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)

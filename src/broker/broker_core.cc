@@ -31,6 +31,16 @@ void NotifyMembers(runtime::Runtime& runtime, const BrokerConfig& config,
   }
 }
 
+// BROKER-118.
+remoting::MemoryBudget::Limits MemoryLimitsOf(const BrokerConfig& config, int64_t machine_memory) {
+  const auto eighth = static_cast<size_t>(config.EighthOfMemory(machine_memory));
+  const auto large = static_cast<size_t>(config.large_request_memory_bytes);
+  return {.response_bytes = eighth,
+          .large_frame_bytes = large > 0 ? large : 2 * eighth,
+          .small_send_bytes = eighth,
+          .long_poll_bytes = eighth};
+}
+
 }  // namespace
 
 BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
@@ -44,7 +54,7 @@ BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
       network(runtime, "network",
               {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
                .move_after = config.network_thread_after}),
-      answers_budget(runtime.executor(), config.EighthOfMemory(runtime.machine_memory())),
+      memory(runtime.executor(), MemoryLimitsOf(config, runtime.machine_memory())),
       clients(runtime.executor(),
               [this](std::string_view name, const ConsumerGroup& group) {
                 NotifyMembers(runtime, config, metadata.groups(), name, group);

@@ -18,8 +18,8 @@
 #include "broker/tables/rewinder.h"
 #include "config/settings.h"
 #include "remoting/change_journal.h"
+#include "remoting/memory_budget.h"
 #include "remoting/network_executors.h"
-#include "remoting/outbound_budget.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
@@ -40,7 +40,7 @@ struct BrokerCore {
   LastRun& last_run;
   const std::unique_ptr<store::MessageStore> store;
   remoting::NetworkExecutors network;
-  remoting::OutboundBudget answers_budget;
+  remoting::MemoryBudget memory;
   ClientTable clients;
   Metadata metadata;
   Rewinder rewinder;

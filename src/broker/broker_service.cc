@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/marks.h"
+#include "broker/admin/memory_use.h"
 #include "broker/admin/resource_use.h"
 #include "broker/guard/proving_handler.h"
 #include "metrics/requests.h"
@@ -535,6 +536,7 @@ Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
     auto& waiting = page.Gauge("rocketmq_processor_watermark", "Requests that wait for the store.");
     waiting.Add(static_cast<int64_t>(send_.unanswered_count()), R"(processor="send")");
     waiting.Add(static_cast<int64_t>(pull_.cold_read_count()), R"(processor="pull")");
+    MeasureMemory(core_.memory, page);
   }
   if (wanted.requests) metrics::MeasureRequests(dispatcher_.stats(), page);
   core_.stats.dropped.Measure(page);
@@ -590,6 +592,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
       {"otherSlowRequests", self_.requests.fiber_count() - 1}};
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
+  DescribeMemory(core_.memory, state.table);
   state.table["popPendingMessages"] = fmt::to_string(core_.metadata.leases().pending_count());
   state.table["lightQueues"] = fmt::to_string(store.light_queue_count);
   if (core_.metadata.topics().drain().draining) state.table["draining"] = "true";

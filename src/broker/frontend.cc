@@ -58,7 +58,7 @@ Result<uint16_t> Frontend::Listen(Context& ctx) {
   const remoting::ServerOptions options{
       .connection = {.idle_timeout = seconds(core_.config.idle_seconds),
                      .executors = &core_.network,
-                     .budget = &core_.answers_budget,
+                     .budget = &core_.memory,
                      .runs = this},
       .max_connections = static_cast<size_t>(core_.config.max_connections),
       .max_connections_per_address =

@@ -68,6 +68,7 @@ RoleSession::RoleSession(BrokerCore& core, Frontend& frontend, NameServerLink& l
       self_{.runtime = core.runtime,
             .config = core.config,
             .requests = requests_,
+            .memory = core.memory,
             .role = role,
             .store_host = {address, static_cast<uint16_t>(core.config.listen_port)},
             .host_name = std::move(host_name)},

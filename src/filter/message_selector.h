@@ -3,6 +3,7 @@
 // has, and, for conditions alone, at its properties. Pure; cheap to copy.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <string_view>
 
@@ -21,6 +22,7 @@ class MessageSelector {
       : condition_(std::move(condition)) {}
 
   bool MatchesCode(int64_t tags_code) const { return tags_.MatchesCode(tags_code); }
+  size_t tag_count() const { return tags_.tags().size(); }
   bool looks_at_properties() const { return condition_ != nullptr; }
   bool MatchesProperties(std::string_view properties) const {
     return condition_ == nullptr || condition_->Matches(properties);

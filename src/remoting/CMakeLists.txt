@@ -6,7 +6,10 @@ rmq_library(NAME remoting
     client.cc
     connection.cc
     dispatcher.cc
+    frame_admission.cc
     frame_reader.cc
+    memory_budget.cc
+    memory_share.cc
     network_executors.cc
     outbound_budget.cc
     outbound_queue.cc
@@ -22,6 +25,7 @@ rmq_test(NAME remoting_test
     client_test.cc
     connection_test.cc
     dispatcher_test.cc
+    frame_admission_test.cc
     frame_reader_test.cc
     network_executors_test.cc
     outbound_budget_test.cc

@@ -11,6 +11,7 @@
 #include "base/intrusive_list.h"
 #include "base/marks.h"
 #include "remoting/bad_frame_log.h"
+#include "remoting/memory_budget.h"
 #include "remoting/network_executors.h"
 #include "remoting/outbound_budget.h"
 #include "remoting/stream_line.h"
@@ -38,16 +39,6 @@ constexpr size_t kMaxHeaderText = 0xffffff / 6 - 64 * 1024;
 // ACCESS-18. A stranger's request with a longer header is copied out of its frame.
 constexpr size_t kLongestUsualHeader = 4096;
 
-// Daemons bound a waiting request by its fields and its body. Its frame may be far larger: a header
-// can have blanks, unknown members and repeated keys.
-void CopyOutOfFrame(RemotingCommand& command) {
-  wire::ExtFields fields;
-  for (const auto& field : command.ext_fields) fields.Set(field.key, field.value);
-  std::swap(command.ext_fields, fields);  // An assignment may keep the old side string's memory.
-  command.body = Bytes::Copy(command.body.view());
-  command.remark.shrink_to_fit();
-}
-
 uint64_t NewId(runtime::Runtime& runtime, Executor& executor) {
   const uint64_t number = executor.NextNumber();
   if (&executor == &runtime.executor()) return number;
@@ -62,6 +53,16 @@ bool FitsAFrame(const RemotingCommand& command, size_t body_size, size_t max_siz
 }
 
 }  // namespace
+
+// Daemons bound a waiting request by its fields and its body. Its frame may be far larger: a header
+// can have blanks, unknown members and repeated keys.
+void CopyOutOfFrame(RemotingCommand& command) {
+  wire::ExtFields fields;
+  for (const auto& field : command.ext_fields) fields.Set(field.key, field.value);
+  std::swap(command.ext_fields, fields);  // An assignment may keep the old side string's memory.
+  command.body = Bytes::Copy(command.body.view());
+  command.remark.shrink_to_fit();
+}
 
 class Connection::Impl final : private Line::Owner, private OutboundBudget::Account {
  public:
@@ -137,6 +138,8 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   void Written() override { PauseOrResume(); }
   void Ended(const Error& why) override;
   uint32_t MaxFrameSize() const override { return handler_.MaxFrameSize(); }
+  [[nodiscard]] bool IsStranger() const override { return is_stranger_; }
+  void Evicted(const Error& why) override;
   void Cut() override;
 
   void DeliverAnswer(RemotingCommand&& answer);
@@ -186,8 +189,9 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
 
 void Connection::Impl::Start(Connection& self, std::unique_ptr<runtime::Stream> stream) {
   self_ = &self;
-  GoOnWith(StreamLine::Start(
-      executor_, {.stream = std::move(stream), .idle_timeout = options_.idle_timeout}, *this));
+  StreamLine::State state{.stream = std::move(stream), .idle_timeout = options_.idle_timeout};
+  if (options_.budget != nullptr) state.shares = options_.budget->frames();
+  GoOnWith(StreamLine::Start(executor_, std::move(state), *this));
 }
 
 void Connection::Impl::GoOnWith(std::shared_ptr<StreamLine> line) {
@@ -274,8 +278,8 @@ void Connection::Impl::PauseOrResume() {
   const size_t outbound = outbound_bytes();
   backlogged_ = outbound > options_.max_outbound_bytes || (backlogged_ && !has_room());
   if (options_.budget != nullptr) {
-    options_.budget->Update(*this, outbound);
-    backlogged_ |= options_.budget->HoldsBack(*this);
+    options_.budget->responses().Update(*this, outbound);
+    backlogged_ |= options_.budget->responses().HoldsBack(*this);
   }
   const bool pauses = backlogged_ || throttled_;
   if (std::exchange(paused_, pauses) || pauses) line_->SetPaused(pauses);
@@ -286,6 +290,13 @@ void Connection::Impl::Cut() {
           "connection {} to {} closed: it has not read {} bytes, and other clients need the memory "
           "(maxMemoryBytes)",
           id_, peer_.ToString(), outbound_bytes());
+  Close(ErrorCode::kConnectionReset);
+}
+
+void Connection::Impl::Evicted(const Error& why) {
+  RMQ_LOG(runtime_.log(), kWarn, "remoting",
+          "connection {} to {} closed: {} (largeRequestMemoryBytes, maxMemoryBytes)", id_,
+          peer_.ToString(), why.message());
   Close(ErrorCode::kConnectionReset);
 }
 
@@ -491,7 +502,7 @@ void Connection::Impl::Close(ErrorCode reason) {
   own_line_ = nullptr;
   away_line_ = nullptr;
   line_->Close();
-  if (options_.budget != nullptr) options_.budget->Update(*this, 0);
+  if (options_.budget != nullptr) options_.budget->responses().Update(*this, 0);
   room_.NotifyAll();
   FailCalls(reason);
   handler_.ConnectionClosed(*self_);
@@ -607,8 +618,8 @@ size_t Connection::outbound_bytes() const {
   return impl_->outbound_bytes();
 }
 bool Connection::HasRoomForAnswer() const {
-  const OutboundBudget* budget = impl_->options_.budget;
-  return !impl_->backlogged_ && (budget == nullptr || !budget->exhausted());
+  MemoryBudget* const budget = impl_->options_.budget;
+  return !impl_->backlogged_ && (budget == nullptr || !budget->responses().exhausted());
 }
 void Connection::SetThrottled(bool throttled) {
   if (std::exchange(impl_->throttled_, throttled) != throttled && !over()) impl_->PauseOrResume();

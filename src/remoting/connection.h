@@ -35,8 +35,8 @@ namespace rmq::remoting {
 
 class BadFrameLog;
 class Connection;
+class MemoryBudget;
 class NetworkExecutors;
-class OutboundBudget;
 class RunHandler;
 
 struct ConnectionOptions {
@@ -48,9 +48,13 @@ struct ConnectionOptions {
   bool close_when_silent = false;
   // CONN-17: where its bytes are read and written once it is busy. Null: where it is.
   NetworkExecutors* executors = nullptr;
-  OutboundBudget* budget = nullptr;  // CONN-27; may be null
-  RunHandler* runs = nullptr;        // CONN-21. Null: all requests come as commands.
+  MemoryBudget* budget = nullptr;  // CONN-27, CONN-28; may be null
+  RunHandler* runs = nullptr;      // CONN-21. Null: all requests come as commands.
 };
+
+// Gives `command` its own copy of its fields and its body. A command that is kept for long must not
+// keep its frame, which may be far larger, and may be charged to the memory budget (CONN-28).
+void CopyOutOfFrame(wire::RemotingCommand& command);
 
 // What arrives at a connection. Called from the run queue; must not suspend: work that may suspend
 // is spawned as a fiber of the handler's own Gate.

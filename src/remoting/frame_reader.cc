@@ -63,10 +63,13 @@ Bytes FrameReader::Filled(size_t count) {
   return TakeIfComplete();
 }
 
-// The block is written through at_ only while nobody else can see it.
 void FrameReader::Reserve(size_t needed) {
   if (needed <= block_.size()) return;
-  const size_t size = std::min(frame_size_, std::max(2 * std::max(needed, largest_), kLeastBlock));
+  Resize(std::min(frame_size_, std::max(2 * std::max(needed, largest_), kLeastBlock)));
+}
+
+// The block is written through at_ only while nobody else can see it.
+void FrameReader::Resize(size_t size) {
   std::byte* at = nullptr;
   Bytes block = Bytes::Make(size, [&](std::span<std::byte> whole) { at = whole.data(); });
   if (have_ > 0) std::memcpy(at, at_, have_);
@@ -88,6 +91,7 @@ Bytes FrameReader::TakeIfComplete() {
   largest_ = std::max(largest_, std::exchange(frame_size_, 0));
   have_ = 0;
   at_ = nullptr;
+  if (charge_ != nullptr) block_.Attach(std::move(charge_));
   return std::move(block_);
 }
 

@@ -12,7 +12,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -36,10 +38,19 @@ class FrameReader {
   // Bytes of a frame begun and not complete.
   size_t pending_bytes() const { return have_; }
   size_t block_size() const { return block_.size(); }
+  // Of the frame under way; 0 if there is none, or if its size is not known yet.
+  size_t frame_size() const { return frame_size_; }
+
+  // `charge` lives as long as the bytes of the frame under way. REQUIRES: frame_size() > 0.
+  void Charge(std::unique_ptr<Bytes::Attachment> charge) { charge_ = std::move(charge); }
+  bool is_charged() const { return charge_ != nullptr; }
+  // Frees the part of the block that is not filled yet.
+  void ShrinkToFit() { Resize(have_); }
 
  private:
   Result<Bytes> Begin(Slice& received, uint32_t max_frame_size);
   void Reserve(size_t needed);
+  void Resize(size_t size);
   void Append(Slice bytes);
   Bytes TakeIfComplete();
 
@@ -49,6 +60,7 @@ class FrameReader {
   size_t largest_ = 0;       // of the frames that came in pieces
   Bytes block_;              // of the frame under way; ours alone until it is complete
   std::byte* at_ = nullptr;  // of block_
+  std::unique_ptr<Bytes::Attachment> charge_;
 };
 
 }  // namespace rmq::remoting

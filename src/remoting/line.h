@@ -43,6 +43,10 @@ class Line {
     // sent what is no frame; kDeadlineExceeded: nothing came or went for the idle time.
     virtual void Ended(const Error& why) = 0;
     virtual uint32_t MaxFrameSize() const = 0;
+    // ACCESS-18: the frames of a stranger have a limit of their own, and are not charged.
+    [[nodiscard]] virtual bool IsStranger() const = 0;
+    // CONN-29: the owner has to Close the line, because a frame is late or has found no memory.
+    virtual void Evicted(const Error& why) = 0;
   };
 
   virtual ~Line() = default;

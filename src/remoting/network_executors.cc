@@ -10,6 +10,7 @@
 
 #include "base/intrusive_list.h"
 #include "base/marks.h"
+#include "remoting/frame_admission.h"
 #include "remoting/outbound_budget.h"
 
 namespace rmq::remoting {
@@ -55,6 +56,7 @@ struct Report {
   uint64_t sent_sum = 0;  // of the last Orders
   size_t outbound_bytes = 0;
   std::optional<Error> ended;
+  bool is_evicted = false;  // That is why it has ended.
   // The answers to `leave`.
   std::optional<StreamLine::State> left;
   bool stays = false;
@@ -77,7 +79,12 @@ class MovedLine final : public AwayLine,
                         public std::enable_shared_from_this<MovedLine> {
  public:
   MovedLine(Executor& home, Executor& network, size_t& line_count, Owner& owner, Limits limits)
-      : home_(home), network_(network), line_count_(line_count), owner_(owner), limits_(limits) {}
+      : home_(home),
+        network_(network),
+        line_count_(line_count),
+        owner_(owner),
+        limits_(limits),
+        inbox_watch_(home) {}
 
   void Start(StreamLine::State state);
   void Take(Report report);
@@ -99,6 +106,8 @@ class MovedLine final : public AwayLine,
   void HandOver(StreamLine::State state);
   void Post();
   void Deliver();
+  void WatchInbox();
+  void CheckInbox();
   void GoOnAtHome(StreamLine::State state);
   bool closed() const { return far_ == nullptr; }
 
@@ -120,8 +129,11 @@ class MovedLine final : public AwayLine,
   std::deque<std::vector<Report::Incoming>> inbox_;
   size_t next_ = 0;  // in the front of `inbox_`
   std::optional<Error> ended_;
+  bool is_evicted_ = false;
   bool paused_ = false;
   Tick last_received_;
+  std::shared_ptr<const FrameShares> shares_;  // may be null
+  runtime::Timer inbox_watch_;
 };
 
 // The half on the network executor.
@@ -180,7 +192,12 @@ class FarEnd final : public Line::Owner {
     Close();
     Post({.ended = why});
   }
+  void Evicted(const Error& why) override {
+    Close();
+    Post({.ended = why, .is_evicted = true});
+  }
   uint32_t MaxFrameSize() const override { return max_frame_size_; }
+  [[nodiscard]] bool IsStranger() const override { return false; }  // Strangers don't move.
 
   void Collect(Report::Incoming&& incoming) {
     if (incoming_.empty()) incoming_.reserve(last_count_);
@@ -225,6 +242,7 @@ class FarEnd final : public Line::Owner {
 
 void MovedLine::Start(StreamLine::State state) {
   ++line_count_;
+  shares_ = state.shares;
   last_received_ = home_.Now();
   far_ = std::make_shared<FarEnd>(home_, weak_from_this(), limits_, owner_);
   HandOver(std::move(state));
@@ -247,6 +265,7 @@ void MovedLine::Take(Report report) {
     inbox_.push_back(std::move(report.incoming));
   }
   ended_ = std::move(report.ended);
+  is_evicted_ = report.is_evicted;
   owner_.Written();
   Deliver();
   if (closed() || (!report.stays && !report.left.has_value())) return;
@@ -292,13 +311,35 @@ void MovedLine::Deliver() {
     }
   }
   if (closed()) return;
-  if (ended_.has_value()) return owner_.Ended(*ended_);
+  if (ended_.has_value()) return is_evicted_ ? owner_.Evicted(*ended_) : owner_.Ended(*ended_);
+  WatchInbox();
   if (orders_.delivered_sum - posted_delivered_sum_ > limits_.window / 4) PostSoon();
   owner_.TurnEnded();
 }
 
+// CONN-29. Frames stay in the inbox, and stay charged, while the peer does not read its responses.
+void MovedLine::WatchInbox() {
+  if (inbox_.empty() || shares_ == nullptr || inbox_watch_.armed()) return;
+  inbox_watch_.Arm(home_.Now() + kFrameGracePeriod, [this] { CheckInbox(); });
+}
+
+void MovedLine::CheckInbox() {
+  const auto has_charged_frame = [&](const std::vector<Report::Incoming>& batch) {
+    return std::ranges::any_of(batch, [&](const Report::Incoming& incoming) {
+      return incoming.size > shares_->small_frame_bytes;
+    });
+  };
+  if (shares_->waiting_count() == 0 || std::ranges::none_of(inbox_, has_charged_frame)) {
+    return WatchInbox();
+  }
+  owner_.Evicted(Error(ErrorCode::kResourceExhausted,
+                       "it does not read its responses, and other clients need the memory of its "
+                       "requests"));
+}
+
 void MovedLine::SetPaused(bool paused) {
   if (!std::exchange(paused_, paused) || paused) return;
+  inbox_watch_.Disarm();
   home_.Defer([line = weak_from_this()] {
     if (const auto keep = line.lock()) keep->Deliver();
   });
@@ -349,6 +390,7 @@ void MovedLine::Close() {
   --line_count_;
   Unlink();
   inbox_.clear();
+  inbox_watch_.Disarm();
   orders_.outgoing.clear();
   network_.Post([far = std::exchange(far_, nullptr)] { far->Close(); });
 }

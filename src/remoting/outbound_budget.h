@@ -1,4 +1,5 @@
-// An OutboundBudget bounds the bytes that wait to be written on all connections of a daemon.
+// An OutboundBudget bounds the bytes that wait to be written on all connections of a daemon. It is
+// the share of a MemoryBudget for responses.
 //
 //   under half of the limit   each connection has its own bound alone (CONN-5)
 //   above half                a connection with a backlog gets no more
@@ -42,6 +43,8 @@ class OutboundBudget {
     return account.backlog_ > 0 && used_ > limit_ / 2;
   }
   bool exhausted() const { return used_ > limit_; }
+  [[nodiscard]] size_t limit_bytes() const { return limit_; }
+  [[nodiscard]] size_t used_bytes() const { return used_; }
 
  private:
   void CutSlowest();

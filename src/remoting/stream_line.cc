@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <utility>
 
 #include "base/assert.h"
@@ -32,7 +33,12 @@ StreamLine::StreamLine(runtime::Executor& executor, State state, Owner& owner)
       state_(std::move(state)),
       idle_(executor),
       unshare_(executor),
-      last_activity_(executor.Now()) {}
+      last_activity_(executor.Now()) {
+  if (state_.shares == nullptr) return;
+  admission_ =
+      std::make_shared<FrameAdmission>(executor, state_.shares, state_.reader,
+                                       [this](const Result<void>& admitted) { Decided(admitted); });
+}
 
 std::shared_ptr<StreamLine> StreamLine::Start(runtime::Executor& executor, State state,
                                               Owner& owner) {
@@ -72,7 +78,9 @@ void StreamLine::Read() {
 bool StreamLine::ReadOnce() {
   std::byte scratch[kScratchSize];
   const std::span<std::byte> room = state_.reader.Room();
-  const std::span<std::byte> into = room.empty() ? std::span<std::byte>(scratch) : room;
+  const size_t most = admission_ == nullptr ? kScratchSize : admission_->most_read_bytes();
+  const std::span<std::byte> into =
+      room.empty() ? std::span<std::byte>(scratch, std::min(most, kScratchSize)) : room;
   const Result<size_t> read = state_.stream->TryRead(into);
   if (!read.has_value()) {
     if (!WouldBlock(read.error())) {
@@ -128,6 +136,13 @@ void StreamLine::Take(Bytes first_frame, Slice received) {
     }
     Deliver(std::exchange(first_frame, Bytes()));
   }
+  if (admission_ != nullptr && !closed_ && !owner_.IsStranger()) admission_->Admit();
+}
+
+void StreamLine::Decided(const Result<void>& admitted) {
+  if (!admitted.has_value()) return owner_.Evicted(admitted.error());
+  last_activity_ = executor_.Now();
+  ScheduleRead();
 }
 
 void StreamLine::Deliver(const Bytes& frame) {
@@ -252,6 +267,8 @@ void StreamLine::Close() {
   if (!write_closed_) state_.stream->Abort();  // Else its destructor does what is right.
   state_.outbound.Clear();
   unread_ = Bytes();
+  if (admission_ != nullptr) admission_->Stop();
+  state_.reader = FrameReader();  // Others may wait for its charge.
 }
 
 StreamLine::State StreamLine::Leave() {
@@ -259,6 +276,7 @@ StreamLine::State StreamLine::Leave() {
   closed_ = true;
   idle_.Disarm();
   unshare_.Disarm();
+  if (admission_ != nullptr) admission_->Stop();
   state_.stream->Leave();
   return std::move(state_);
 }
@@ -268,8 +286,9 @@ void StreamLine::ArmIdle() {
 }
 
 // CONN-6. The timer is not moved with each byte: when it rings, it looks whether that was too
-// early.
+// early. A peer that waits for us to read is not idle.
 void StreamLine::CheckIdle() {
+  if (waits_for_memory()) last_activity_ = executor_.Now();
   if (executor_.Now() < last_activity_ + state_.idle_timeout) return ArmIdle();
   RMQ_REACHED("remoting: an idle connection is closed");
   owner_.Ended(Error(ErrorCode::kDeadlineExceeded));

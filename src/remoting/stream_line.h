@@ -1,12 +1,13 @@
 // StreamLine is the Line that reads and writes its Stream itself: a state machine on the run queue
-// of the stream's executor, with bounded work in each turn. Rules CONN-1, CONN-2, CONN-6 and CONN-7
-// of spec/wire/connection.md.
+// of the stream's executor, with bounded work in each turn. Rules CONN-1, CONN-2, CONN-6, CONN-7
+// and CONN-28 of spec/wire/connection.md.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "remoting/frame_admission.h"
 #include "remoting/frame_reader.h"
 #include "remoting/line.h"
 #include "remoting/outbound_queue.h"
@@ -20,7 +21,8 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   // All that another StreamLine needs to go on where this one is.
   struct State {
     std::unique_ptr<runtime::Stream> stream;
-    seconds idle_timeout{};  // 0: none
+    seconds idle_timeout{};                               // 0: none
+    std::shared_ptr<const FrameShares> shares = nullptr;  // Null: frames never wait for memory.
     FrameReader reader = {};
     OutboundQueue outbound = {};
   };
@@ -47,7 +49,9 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
  private:
   StreamLine(runtime::Executor& executor, State state, Owner& owner);
 
-  bool reads() const { return !closed_ && !paused_; }
+  bool waits_for_memory() const { return admission_ != nullptr && admission_->waits(); }
+  bool reads() const { return !closed_ && !paused_ && !waits_for_memory(); }
+  void Decided(const Result<void>& admitted);
   void ArmRead();
   void ScheduleRead();
   void Read();
@@ -67,7 +71,8 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   runtime::Executor& executor_;
   Owner& owner_;
   State state_;
-  Bytes unread_;  // received while reading was paused
+  std::shared_ptr<FrameAdmission> admission_;  // null without shares
+  Bytes unread_;                               // received while reading was paused
   size_t unflushed_requests_ = 0;
   std::optional<Error> write_error_;
   bool paused_ = false;

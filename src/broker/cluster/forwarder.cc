@@ -166,6 +166,7 @@ void Forwarder::NoteHeartbeat(const PendingRequest& request) {
   const auto heartbeat = wire::FromJson<wire::HeartbeatData>(request.command.body);
   if (!heartbeat.has_value() || heartbeat->without_sub) return;
   Memberships named{.requests = {request.command}, .client_id = heartbeat->client_id};
+  remoting::CopyOutOfFrame(named.requests.front());
   for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
     named.consumer_groups.push_back(consumer.group_name);
   }
@@ -186,7 +187,7 @@ void Forwarder::NoteUnregister(const PendingRequest& request) {
   if (left == 0) return;
   const bool has_groups = !known.consumer_groups.empty() || !known.producer_groups.empty();
   if (has_groups && known.requests.size() <= kMostRepeatedUnregisters) {
-    known.requests.push_back(request.command);
+    remoting::CopyOutOfFrame(known.requests.emplace_back(request.command));
   } else {
     memberships_.erase(found);
   }

@@ -9,6 +9,7 @@
 #include "base/endpoint.h"
 #include "broker/config/broker_config.h"
 #include "ha/role_sessions.h"
+#include "remoting/memory_budget.h"
 #include "runtime/gate.h"
 #include "runtime/runtime.h"
 
@@ -18,6 +19,7 @@ struct LocalBroker {
   runtime::Runtime& runtime;
   const BrokerConfig& config;
   runtime::Gate& requests;  // owns the fibers of requests; closed when the session ends
+  remoting::MemoryBudget& memory;
   ha::Role role;
   Endpoint store_host;    // brokerIP1 and the listening port: part of message ids
   std::string host_name;  // brokerIP1 if it is a name

@@ -531,9 +531,15 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("enabledAppendPropCRC", c.append_property_crc, kAtStart,
              "Adds Apache's checksum to every stored message, as a property that consumers see.");
   schema.Add("maxMemoryBytes", c.max_memory_bytes, kAtStart,
-             {"The broker's memory budget, at least 128 MiB. Responses that clients have not read "
-              "yet may use an eighth of it, and hotTailSize at most another eighth. 0 means half "
-              "of the memory of the machine or its cgroup.",
+             {"The broker's memory budget, at least 128 MiB. Small sends, held pulls and pops, "
+              "unread responses and hotTailSize may each use an eighth of it, and large requests a "
+              "quarter. 0 means half of the memory of the machine or its cgroup.",
+              "bytes"},
+             {.min = 0});
+  schema.Add("largeRequestMemoryBytes", c.large_request_memory_bytes, kAtStart,
+             {"The memory for requests above 512 KiB that are being read or handled. Further ones "
+              "wait. Requests from 64 to 512 KiB get a quarter as much in addition. Below 32 MiB, "
+              "both sizes shrink with this value. 0 means a quarter of maxMemoryBytes.",
               "bytes"},
              {.min = 0});
   schema.Add("hotTailSize", c.hot_tail_size_bytes, kAtStart,

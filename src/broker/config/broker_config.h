@@ -183,6 +183,7 @@ struct BrokerConfig {
   int32_t max_dedup_messages = 1'000'000;     // maxDedupMessages
   int64_t max_dedup_scan_bytes = 256 << 20;   // maxDedupScanBytes
   int64_t max_memory_bytes = 0;               // maxMemoryBytes
+  int64_t large_request_memory_bytes = 0;     // largeRequestMemoryBytes
   int32_t max_cold_reads = 64;                // maxColdReads
   int32_t max_due_at_once = 2000;             // maxDueAtOnce
   int32_t hot_tail_size_bytes = 64 << 20;     // hotTailSize
@@ -222,7 +223,7 @@ struct BrokerConfig {
   // RETAIN-14.
   int64_t reserved_hours() const;
   store::StoreOptions ToStoreOptions(int64_t machine_memory) const;
-  // BROKER-118: the share of the memory budget for the hot tail, and that for unwritten answers.
+  // BROKER-118: the unit in which the memory budget is shared out.
   int64_t EighthOfMemory(int64_t machine_memory) const;
   store::TimerOptions ToTimerOptions() const;
   store::RetentionOptions ToRetentionOptions() const;

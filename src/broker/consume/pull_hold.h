@@ -12,12 +12,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/intrusive_list.h"
 #include "filter/message_selector.h"
+#include "remoting/memory_share.h"
 #include "remoting/request.h"
 #include "runtime/executor.h"
 #include "store/message_store.h"
@@ -32,6 +34,7 @@ struct PullRequest {
   filter::MessageSelector selector;
   bool may_suspend = false;  // false once it has been held: it is answered now, found or not
   bool needs_disk = false;
+  std::optional<remoting::MemoryShare::Charge> charge;  // once it has been held
 };
 
 class PullHold {

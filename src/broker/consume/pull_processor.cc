@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "broker/common/long_poll_memory.h"
 #include "remoting/line.h"
 #include "wire/light_queues.h"
 #include "wire/record_checksum.h"
@@ -88,6 +89,12 @@ std::string_view StatusName(GetStatus status) {
       return "NO_MESSAGE_IN_QUEUE";
   }
   return "UNKNOWN";
+}
+
+size_t TextBytesOf(const wire::PullMessageRequestHeader& header) {
+  return header.consumer_group.size() + header.topic.size() + header.subscription.size() +
+         header.expression_type.size() + header.proxy_froward_client_id.size() +
+         header.lite_topic.size();
 }
 
 }  // namespace
@@ -484,13 +491,17 @@ void PullProcessor::ReplyNotFound(PullRequest& pull, wire::RemotingCommand respo
                                                              : self_.config.short_polling_time_ms;
     const Tick deadline =
         self_.runtime.clock().Now() + milliseconds(std::clamp<int64_t>(wait_ms, 0, kLongestHoldMs));
-    if (hold_.Hold(pull, deadline, static_cast<size_t>(self_.config.max_held_pulls))) return;
+    pull.request.DropContent();
+    pull.charge = ChargeLongPoll(self_.memory, TextBytesOf(pull.header), pull.selector);
+    const bool has_memory = pull.charge.has_value();
+    if (has_memory && hold_.Hold(pull, deadline, static_cast<size_t>(self_.config.max_held_pulls)))
+      return;
     // Java's clients ask again at once after PULL_NOT_FOUND, and 3 s after this.
     return Refuse(
         pull, ResponseCode::kSystemBusy,
         fmt::format("[OVERLOAD]system busy, start flow control for a while: {} pulls wait "
-                    "for messages (maxHeldPulls)",
-                    hold_.held_count()));
+                    "for messages ({})",
+                    hold_.held_count(), has_memory ? "maxHeldPulls" : "maxMemoryBytes"));
   }
   pull.request.Reply(std::move(response));
 }

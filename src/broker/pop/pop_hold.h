@@ -17,6 +17,7 @@
 
 #include "broker/common/answers.h"
 #include "filter/message_selector.h"
+#include "remoting/memory_share.h"
 #include "runtime/executor.h"
 #include "runtime/gate.h"
 #include "wire/pop_headers.h"
@@ -30,6 +31,7 @@ struct PopRequest {
   filter::MessageSelector selector;
   std::optional<std::string> lite_client;  // Set: it is for the lite topics of this client.
   std::string line;                        // It waits under this name; empty: under its topic.
+  std::optional<remoting::MemoryShare::Charge> charge;  // Empty: there is no memory for a wait.
 };
 
 class PopHold {

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "broker/common/long_poll_memory.h"
 #include "broker/tables/lite_progress.h"
 #include "wire/light_queues.h"
 #include "wire/lite_headers.h"
@@ -41,6 +42,13 @@ wire::RemotingCommand NothingToPop(const Request& request, ResponseCode code) {
   return response;
 }
 
+size_t TextBytesOf(const PopRequest& pop) {
+  const wire::PopMessageRequestHeader& header = pop.header;
+  return header.consumer_group.size() + header.topic.size() + header.exp_type.size() +
+         header.exp.size() + header.attempt_id.size() + header.holder.size() + pop.line.size() +
+         (pop.lite_client.has_value() ? pop.lite_client->size() : 0);
+}
+
 }  // namespace
 
 PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
@@ -57,7 +65,10 @@ PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, 
           self.runtime.executor(), self.requests,
           [this](Context& ctx, PopRequest& pop) { return Attempt(ctx, pop); },
           [](PopRequest& pop) {
-            pop.request.Reply(NothingToPop(pop.request, ResponseCode::kPollingTimeout));
+            const bool was_denied = !pop.charge.has_value() && pop.header.poll_time > 0;
+            pop.request.Reply(NothingToPop(pop.request, was_denied
+                                                            ? ResponseCode::kPollingFull
+                                                            : ResponseCode::kPollingTimeout));
           }),
       lite_(self, store, metadata, picker_, hold_) {
   leases_.Listen(
@@ -258,7 +269,10 @@ Answer PopProcessor::Hold(PopRequest pop) {
   }
   attempts_.Add(pop.header);
   request.DropContent();  // Thousands may wait.
-  const milliseconds poll(std::clamp<int64_t>(pop.header.poll_time, 0, kLongestPollMs));
+  // BROKER-141. A pop that may not wait still gets the messages that are there.
+  pop.charge = ChargeLongPoll(self_.memory, TextBytesOf(pop), pop.selector);
+  const int64_t longest_ms = pop.charge.has_value() ? kLongestPollMs : 0;
+  const milliseconds poll(std::clamp<int64_t>(pop.header.poll_time, 0, longest_ms));
   hold_.Add(std::move(pop), self_.runtime.clock().Now() + poll);
   return remoting::kAnswersItself;
 }

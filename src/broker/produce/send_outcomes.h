@@ -14,6 +14,7 @@
 #include "broker/intake/message_intake.h"
 #include "broker/stats/stats.h"
 #include "remoting/dispatcher.h"
+#include "remoting/memory_share.h"
 #include "runtime/mutex.h"
 #include "wire/request_run.h"
 #include "wire/send_answers.h"
@@ -49,6 +50,7 @@ struct TakenSends final : store::PutRun {
   const ConnectionPtr connection;
   wire::SendRun sends;
   const Tick arrived;
+  std::optional<remoting::MemoryShare::Charge> charge;  // for its small sends
   Deduplicator* deduplicator = nullptr;  // set if a send is to a topic with a dedup.window
   // These two have the same length.
   std::vector<TakenSend> taken;

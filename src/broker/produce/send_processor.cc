@@ -79,6 +79,21 @@ void DropWhatRetriesDoNotHave(wire::SendHeaderView& header, std::string& storage
   header.sys_flag = wire::WithTransactionType(header.sys_flag, wire::TransactionType::kNone);
 }
 
+// BROKER-141. Only the first frame of a run can be larger than a read, and then it was charged
+// when it arrived.
+size_t UnchargedBytesOf(const wire::SendRun& run, size_t small_frame_bytes) {
+  if (run.requests().empty()) return 0;  // The Guard has refused them all.
+  const size_t first_body = run.requests().front().body.size();
+  const size_t size = std::max(run.size_bytes(), first_body);  // A run of a command has no frames.
+  return first_body > small_frame_bytes ? size - first_body : size;
+}
+
+SendRefusal RefusalForLackOfMemory() {
+  return {ResponseCode::kSystemBusy,
+          "[OVERLOAD]system busy, start flow control for a while: the sends that wait for the "
+          "disk or for replicas have used up their memory (maxMemoryBytes)"};
+}
+
 }  // namespace
 
 // What the sends of a run share while they are taken.
@@ -112,6 +127,14 @@ void SendProcessor::HandleSends(const ConnectionPtr& connection, wire::SendRun s
   for (const wire::Send& send : run->sends.requests()) {
     if (!send.digest.has_value()) continue;
     properties_size += MostStoredPropertiesSize(send.header.properties, own_properties_.text);
+  }
+  run->charge = self_.memory.small_sends().TryCharge(
+      UnchargedBytesOf(run->sends, self_.memory.frames()->small_frame_bytes));
+  if (!run->charge.has_value()) {
+    for (const wire::Send& send : run->sends.requests()) {
+      outcomes_.Refuse(*run, send, RefusalForLackOfMemory());
+    }
+    return;
   }
   run->properties.reserve(properties_size);
   Taking taking{.run = *run, .load = intake_.Load(), .peer = connection->peer()};
