@@ -124,6 +124,9 @@ KeyValues DrawBrokerKeys(sim::Draws& draws) {
   keys.push_back(number("serverSelectorThreads", Pick(draws, "knob: network threads", {0, 2, 3})));
   keys.push_back(number("serverSelectorAfter", Pick(draws, "knob: move after", {0, 0, 1, 10})));
   keys.push_back(number("maxColdReads", Pick(draws, "knob: cold reads", {64, 1, 2})));
+  // SWARM-93.
+  keys.push_back(number("largeRequestMemoryBytes",
+                        Pick(draws, "knob: request memory", {0, 0, 0, 0, 0, 0, 1, 16'384})));
   keys.push_back(number("maxDueAtOnce", Pick(draws, "knob: due at once", {2000, 1, 2})));
   keys.push_back(number("timerMaxDelaySec", 60 * 24 * 3600));
   keys.push_back({"recallMessageEnable", "true"});

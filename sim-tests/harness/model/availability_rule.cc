@@ -242,6 +242,8 @@ void AvailabilityRule::CheckWaits(const Exchange& call) {
       }
       Subject subject = SubjectOf(call, open.code, open.began);
       subject.caller = call.caller;
+      // CONN-29: another client that is cut off in the middle of a frame keeps its memory for 12 s.
+      subject.meets_small_limit |= cluster_.NumberOfKey("largeRequestMemoryBytes", 0) > 0;
       if (!cluster_.oracle().Excuses(Promise::kPrompt, subject)) {
         Report(call,
                fmt::format("lets {} wait without a cause ({} ms)", wire::RequestCodeName(open.code),
