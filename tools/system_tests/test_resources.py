@@ -1,16 +1,20 @@
 """A broker whose memory or disk runs out serves on.
 
   stopped_consumers   1,000 consumers ask for 4 MB each and read nothing
+  large_sends         500 producers are in the middle of a send of 4 MB each
   full_disk           a DLedger leader's disk fills while Apache's Java client sends and consumes.
                       It mounts a tmpfs in a namespace of that broker, and runs only when named
 """
 
 import contextlib
+import json
 import os
 import resource
 import socket
 import subprocess
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -19,8 +23,10 @@ from lib import broker_requests, servers
 from lib.groups import SMALL_FILES, Group, wait_for
 from lib.loads import apache_load
 
+GET_BROKER_RUNTIME_INFO = 28
 BUDGET_MIB = 256
 CONSUMERS, PULLS = 1000, 16  # A consumer has one pull in flight for each of its queues.
+TIGHT_BUDGET_MIB, PRODUCERS, LARGE_BODY_BYTES = 128, 500, 4_000_000
 
 
 @pytest.mark.seconds(15)
@@ -54,6 +60,58 @@ def test_stopped_consumers_keep_a_broker_within_its_budget(group: Group, threads
     print(f"at most {peak_mib} MiB; a consumer read 96 MB in {time.monotonic() - began:.1f} s")
     assert peak_mib <= BUDGET_MIB
     assert "(maxMemoryBytes)" in broker.output()
+
+
+@pytest.mark.seconds(20)
+@pytest.mark.parametrize("threads", [0, 2])
+def test_large_sends_keep_a_broker_within_its_budget(group: Group, threads: int) -> None:
+    # A slow disk must refuse none of the 2 GB.
+    group.start_as(0, "ASYNC_MASTER", {"maxMemoryBytes": TIGHT_BUDGET_MIB << 20,
+                                       "mappedFileSizeCommitLog": 256 << 20,
+                                       "waitTimeMillsInSendQueue": 30_000,
+                                       "osPageCacheBusyTimeOutMills": 30_000,
+                                       "serverSelectorThreads": threads, "serverSelectorAfter": 0})
+    broker = group.master(replicas=0)
+    broker_requests.set_topic(broker.address, "large", 1)
+    broker_requests.set_topic(broker.address, "small", 1)
+    frame = memoryview(servers.frame(broker_requests.SEND_MESSAGE, bytes(LARGE_BODY_BYTES),
+                                     broker_requests.send_fields("large", 0, {})))
+    connected, may_finish = threading.Barrier(PRODUCERS + 1, timeout=60), threading.Event()
+
+    def produce() -> int:
+        with socket.socket() as stream, stream.makefile("rb") as answers:
+            # The kernel would otherwise buffer up to 2 GB for them.
+            stream.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 128 << 10)
+            stream.settimeout(60)
+            stream.connect(("127.0.0.1", broker.port))
+            connected.wait()
+            stream.sendall(frame[:-1])
+            may_finish.wait(timeout=60)
+            stream.sendall(frame[-1:])
+            header, _ = servers.read_frame(answers)
+        broker_requests.expect_success(broker.address, broker_requests.SEND_MESSAGE, header)
+        return int(header["extFields"]["queueOffset"])
+
+    def waiting() -> int:
+        _, body = broker_requests.call(broker.address, GET_BROKER_RUNTIME_INFO)
+        return int(json.loads(body)["table"]["inUse_waitsForMemory"])
+
+    with ThreadPoolExecutor(PRODUCERS) as pool:
+        sends = [pool.submit(produce) for _ in range(PRODUCERS)]
+        try:
+            connected.wait()
+            # A quarter of the budget holds eight of them.
+            wait_for("the sends to wait for memory", lambda: waiting() == PRODUCERS - 8)
+            assert broker_requests.send(broker.address, "small", 0, "small") == 0
+            assert broker_requests.send(broker.address, "small", 0, "medium" * 50_000) == 1
+            assert waiting() == PRODUCERS - 8
+        finally:
+            may_finish.set()
+        offsets = sorted(send.result() for send in sends)
+    peak_mib = servers.memory_kib(broker.process.pid, "VmHWM") >> 10
+    print(f"at most {peak_mib} MiB")
+    assert offsets == list(range(PRODUCERS))
+    assert peak_mib <= 1.5 * TIGHT_BUDGET_MIB
 
 
 @pytest.mark.named
