@@ -163,9 +163,13 @@ void Frontend::HandleRunOf(const ConnectionPtr& connection, wire::RequestRun<Vie
     return;
   }
   // They are forwarded, held or refused one by one. One that waits keeps only its own frame.
+  // A frame that is not small has a block of its own, which carries its charge (CONN-28).
+  const size_t small_bytes = core_.memory.frames()->small_frame_bytes;
   for (const View& request : run.requests()) {
     if (connection->closed()) return;
-    HandleRequest(connection, wire::DecodeFrame(Bytes::Copy(request.frame)).value());
+    const Bytes frame =
+        request.frame.size() > small_bytes ? run.Share(request.frame) : Bytes::Copy(request.frame);
+    HandleRequest(connection, wire::DecodeFrame(frame).value());
   }
 }
 

@@ -20,13 +20,16 @@ from pathlib import Path
 import pytest
 
 from lib import broker_requests, servers
-from lib.groups import SMALL_FILES, Group, wait_for
+from lib.groups import SMALL_FILES, Group, Member, wait_for
 from lib.loads import apache_load
 
 GET_BROKER_RUNTIME_INFO = 28
 BUDGET_MIB = 256
 CONSUMERS, PULLS = 1000, 16  # A consumer has one pull in flight for each of its queues.
-TIGHT_BUDGET_MIB, PRODUCERS, LARGE_BODY_BYTES = 128, 500, 4_000_000
+TIGHT_BUDGET_MIB, LARGE_BODY_BYTES = 128, 4_000_000
+# With these timeouts a slow disk makes the broker refuse none of the sends.
+TIGHT_KEYS = {"maxMemoryBytes": TIGHT_BUDGET_MIB << 20, "mappedFileSizeCommitLog": 256 << 20,
+              "waitTimeMillsInSendQueue": 30_000, "osPageCacheBusyTimeOutMills": 30_000}
 
 
 @pytest.mark.seconds(15)
@@ -62,21 +65,13 @@ def test_stopped_consumers_keep_a_broker_within_its_budget(group: Group, threads
     assert "(maxMemoryBytes)" in broker.output()
 
 
-@pytest.mark.seconds(20)
-@pytest.mark.parametrize("threads", [0, 2])
-def test_large_sends_keep_a_broker_within_its_budget(group: Group, threads: int) -> None:
-    # A slow disk must refuse none of the 2 GB.
-    group.start_as(0, "ASYNC_MASTER", {"maxMemoryBytes": TIGHT_BUDGET_MIB << 20,
-                                       "mappedFileSizeCommitLog": 256 << 20,
-                                       "waitTimeMillsInSendQueue": 30_000,
-                                       "osPageCacheBusyTimeOutMills": 30_000,
-                                       "serverSelectorThreads": threads, "serverSelectorAfter": 0})
-    broker = group.master(replicas=0)
-    broker_requests.set_topic(broker.address, "large", 1)
-    broker_requests.set_topic(broker.address, "small", 1)
+def check_large_sends(broker: Member, master: Member, producers: int) -> None:
+    """All producers stop before their last byte, until two smaller sends have got through."""
+    broker_requests.set_topic(master.address, "large", 1)
+    broker_requests.set_topic(master.address, "small", 1)
     frame = memoryview(servers.frame(broker_requests.SEND_MESSAGE, bytes(LARGE_BODY_BYTES),
                                      broker_requests.send_fields("large", 0, {})))
-    connected, may_finish = threading.Barrier(PRODUCERS + 1, timeout=60), threading.Event()
+    connected, may_finish = threading.Barrier(producers + 1, timeout=60), threading.Event()
 
     def produce() -> int:
         with socket.socket() as stream, stream.makefile("rb") as answers:
@@ -96,22 +91,39 @@ def test_large_sends_keep_a_broker_within_its_budget(group: Group, threads: int)
         _, body = broker_requests.call(broker.address, GET_BROKER_RUNTIME_INFO)
         return int(json.loads(body)["table"]["inUse_waitsForMemory"])
 
-    with ThreadPoolExecutor(PRODUCERS) as pool:
-        sends = [pool.submit(produce) for _ in range(PRODUCERS)]
+    with ThreadPoolExecutor(producers) as pool:
+        sends = [pool.submit(produce) for _ in range(producers)]
         try:
             connected.wait()
             # A quarter of the budget holds eight of them.
-            wait_for("the sends to wait for memory", lambda: waiting() == PRODUCERS - 8)
+            wait_for("the sends to wait for memory", lambda: waiting() == producers - 8)
             assert broker_requests.send(broker.address, "small", 0, "small") == 0
             assert broker_requests.send(broker.address, "small", 0, "medium" * 50_000) == 1
-            assert waiting() == PRODUCERS - 8
+            assert waiting() == producers - 8
         finally:
             may_finish.set()
         offsets = sorted(send.result() for send in sends)
     peak_mib = servers.memory_kib(broker.process.pid, "VmHWM") >> 10
     print(f"at most {peak_mib} MiB")
-    assert offsets == list(range(PRODUCERS))
+    assert offsets == list(range(producers))
     assert peak_mib <= 1.5 * TIGHT_BUDGET_MIB
+
+
+@pytest.mark.seconds(15)
+@pytest.mark.parametrize("threads", [0, 2])
+def test_large_sends_keep_a_broker_within_its_budget(group: Group, threads: int) -> None:
+    group.start_as(0, "ASYNC_MASTER",
+                   {**TIGHT_KEYS, "serverSelectorThreads": threads, "serverSelectorAfter": 0})
+    master = group.master(replicas=0)
+    check_large_sends(master, master, producers=500)
+
+
+@pytest.mark.seconds(15)
+def test_large_sends_keep_a_follower_that_forwards_them_within_its_budget(group: Group) -> None:
+    members = group.start_dledger(TIGHT_KEYS)
+    leader = group.master(replicas=2)
+    follower = next(member for member in members if member is not leader)
+    check_large_sends(follower, leader, producers=150)
 
 
 @pytest.mark.named
