@@ -54,6 +54,7 @@ void Ledger::Send(Context& ctx, int broker) {
              .has_value()) {
     const MessageId id = fmt::format("{}{}", kLedgerIdPrefix, ++sent_count_);
     const Kind kind = DrawKind(broker);
+    if (kind != Kind::kPlain) ++waiting_count_;
     const Tick began = cluster_.sim().Now();
     Context timed = ctx.WithTimeout(kLedgerTimeout);
     if (!SendOne(timed, nodes[member], id, kind).has_value()) {
@@ -156,6 +157,20 @@ Ledger::Ids Ledger::IdsOnlyOn(sim::Machine& machine) const {
     if (&other == &machine) continue;
     for (const MessageId& id : IdsOn(other)) ids.erase(id);
   }
+  return ids;
+}
+
+Ledger::Ids Ledger::HeldByClock(int node) const {
+  Ids ids;
+  for (const auto& [id, entry] : owed_) {
+    if (entry.waits && entry.broker == cluster_.BrokerOf(node) &&
+        cluster_.ClockDoubt(entry.broker, entry.acknowledged_at) >= kTolerableSkew) {
+      ids.insert(id);
+    }
+  }
+  if (ids.empty()) return ids;
+  const Ids stored = IdsOn(cluster_.broker_machine(node));
+  std::erase_if(ids, [&](const MessageId& id) { return !stored.contains(id); });
   return ids;
 }
 

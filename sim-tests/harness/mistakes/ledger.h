@@ -48,6 +48,11 @@ class Ledger {
   void WriteOff(const Ids& ids);
   void NoteInterruption(int broker);
 
+  // The messages that wait in the log of the master on `node`, and that a step of its clock may
+  // keep there for longer than the run.
+  [[nodiscard]] Ids HeldByClock(int node) const;
+  // How many messages were sent with a delay, a timer or a transaction, acknowledged or not.
+  [[nodiscard]] int64_t waiting_count() const { return waiting_count_; }
   // The acknowledged messages that are not written off.
   [[nodiscard]] const std::map<MessageId, Entry>& owed() const { return owed_; }
 
@@ -63,6 +68,7 @@ class Ledger {
   Ids written_off_;
   std::map<int, Tick> interrupted_at_;  // by broker, the last time
   int64_t sent_count_ = 0;
+  int64_t waiting_count_ = 0;
 };
 
 }  // namespace rmq::simtest

@@ -77,6 +77,7 @@ Result<Ledger::Ids> RecoveryCheck::FindMissing(Context& ctx) {
   for (const int master : masters_) {
     RMQ_TRY(const Ledger::Ids found, ledger_.Read(ctx, master));
     for (const MessageId& id : found) missing.erase(id);
+    for (const MessageId& id : ledger_.HeldByClock(master)) missing.erase(id);
   }
   return missing;
 }
@@ -98,6 +99,8 @@ Result<void> RecoveryCheck::CheckIsReported(Context& ctx, const Runbook& runbook
   bool is_purged = false;
   for (const wire::Recoverable& item : list.items) {
     listed += CountOfLedger(item);
+    // RECOVER-2. The ledger has one send in flight at each broker.
+    if (item.kind != wire::kChangedOffsetsKind && item.topic == kLedgerName) ++listed;
     is_purged |= item.kind == wire::kPurgedTopicKind && item.topic == kLedgerName;
   }
   if (listed < std::ssize(hidden)) {
@@ -121,6 +124,16 @@ Result<void> RecoveryCheck::RecoverAll(Context& ctx, int node) {
     const bool has_messages = item.kind == wire::kSavedRecordsKind ||
                               (item.kind != wire::kChangedOffsetsKind && item.topic == kLedgerName);
     if (!has_messages) continue;
+    // ORACLE-118. The list leaves out the messages that were on their way into the log, and those
+    // that have become due while the topic was deleted.
+    constexpr int64_t kMostInFlight = 10;
+    const int64_t unlisted =
+        kMostInFlight + (item.kind == wire::kDeletedTopicKind ? ledger_.waiting_count() : 0);
+    if (item.kind != wire::kSavedRecordsKind &&
+        item.delivered_count > CountOfLedger(item) + unlisted) {
+      cluster_.oracle().Report(
+          "I9", "a recovery has delivered more than it has listed: " + wire::ToJson(item));
+    }
     RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the operator recovers {}",
             wire::ToJson(item));
     Result<void> begun = Recover(ctx, node, item.id);
