@@ -185,7 +185,8 @@ void Cluster::PerhapsRotListedFile(int number) {
       return;
     }
     const uint64_t kind = sim_.draws().Draw("start: Apache's timers", object, 3);
-    if (kind == 0) return;
+    // The time in the checkpoint of Apache's broker does not go back with the clock, as ours does.
+    if (kind == 0 || ClockDoubt(node.broker, Tick{}) >= seconds(1)) return;
     return NoteRot(number, "leave timers as Apache's broker does",
                    LeaveTimersAsApache(node.machine->disk(), /*loses_counts=*/kind == 2));
   }
