@@ -270,14 +270,26 @@ Result<void> Administrator::CompareGauges(wire::BrokerSurvey& snapshot, const Me
                        status("commitLogMaxOffset") - status("commitLogMinOffset")},
                       {"name_servers_registered", cluster_.name_server_count()},
                       {"replicas_in_sync", shape.size - 1},
-                      {"replica_lag_bytes", 0},
                       {"replica_missing_seconds", 0}});
+  // Background work writes now and then, and its records need a moment to reach the replicas.
+  const auto compare_lag = [&](int node, const Metrics& page, const char* name) -> Result<void> {
+    int64_t lag = page.Sum(name);
+    for (int scrapes = 0; lag != 0 && scrapes < 3; ++scrapes) {
+      RMQ_TRY(ctx_.SleepFor(milliseconds(300)));
+      RMQ_TRY(const Metrics later, Scrape(cluster_.broker_machine(node)));
+      lag = later.Sum(name);
+    }
+    found.Compare(name, lag, 0);
+    return {};
+  };
+  RMQ_TRY(compare_lag(tenure_.node, of_master, "replica_lag_bytes"));
   const KeyValues role = {{"role", shape.elects() ? "leader" : "master"}};
   found.Compare("the role", of_master.Sum("broker_role", role), 1);
   for (const int node : cluster_.NodesOf(occasion_.broker)) {
     if (node == tenure_.node) continue;
     RMQ_TRY(const Metrics page, Scrape(cluster_.broker_machine(node)));
-    compare(page, {{"master_connected", 1}, {"master_lag_bytes", 0}, {"consumer_lag_messages", 0}});
+    compare(page, {{"master_connected", 1}, {"consumer_lag_messages", 0}});
+    RMQ_TRY(compare_lag(node, page, "master_lag_bytes"));
     found.Compare("a replica's role", page.Sum("broker_role", role), 0);
   }
   RMQ_TRY(const Metrics routes, Scrape(cluster_.name_server_machine(0), 5558));
