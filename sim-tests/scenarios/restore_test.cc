@@ -42,6 +42,8 @@ sim::SimulationOptions WithComplaints() {
 #define RESTORE_TEST(Suite, Name) SIM_TEST_OPTIONS(Suite, Name, 1, WithComplaints())
 
 const GroupOptions kPairWithControllers{.mode = GroupMode::kController, .size = 2};
+const GroupOptions kPairWithSyncFlush{
+    .mode = GroupMode::kSyncMaster, .size = 2, .sync_flush = true};
 
 int64_t CountEvents(std::string_view id) {
   return std::ranges::count_if(TheComplaints().lines(),
@@ -61,6 +63,12 @@ sim::DiskImage BackUp(Context& ctx, ReplicaScenario& s, int member) {
   s.AwaitMaster(s.group().size() - 1);
   s.SleepFor(seconds(2));
   return image;
+}
+
+sim::DiskImage BeginWithSnapshotOfSlave(ReplicaScenario& s) {
+  s.Begin();
+  s.SleepFor(seconds(1));
+  return s.group().machine(1).disk().Image();
 }
 
 void Restore(ReplicaScenario& s, int member, const sim::DiskImage& image) {
@@ -144,14 +152,53 @@ RESTORE_TEST(Restore, ADLedgerMemberFormsNoMajorityWithOneThatLags) {
   EXPECT_EQ(s.Read(leader), acked);
 }
 
+// DLEDGER-6. The restored member may have voted in a term that only the third one knows.
+RESTORE_TEST(Restore, ADLedgerMemberFollowsOnlyWhenItHasLearntTheTermOfAllOthers) {
+  ReplicaScenario s(ctx, sim, {.size = 5});
+  const int leader = s.Begin();
+  const int restored = (leader + 1) % 5;
+  const sim::DiskImage backup = BackUp(ctx, s, restored);
+  s.SendMany(leader, "m", 9);
+  sim.Partition({&s.group().machine(restored)},
+                {&s.group().machine((leader + 2) % 5), &s.group().machine((leader + 3) % 5)});
+  Restore(s, restored, backup);
+  s.group().Start(restored);
+  s.SleepFor(seconds(15));
+  EXPECT_THAT(HaStatusOf(ctx, s, restored).waiting.value_or(""),
+              HasSubstr("must reach more members"));
+  sim.EndPartition({&s.group().machine(restored)},
+                   {&s.group().machine((leader + 2) % 5), &s.group().machine((leader + 3) % 5)});
+  EXPECT_EQ(s.AwaitMaster(4), leader);
+}
+
+// HA-21. After the restart its term is above that of its log, as if an operator had promoted it.
+RESTORE_TEST(Restore, AMasterWithANewDiskWaitsForTheSlaveThatMayHaveTheOnlyCopy) {
+  ReplicaScenario s(ctx, sim,
+                    {.mode = GroupMode::kSyncMaster,
+                     .size = 3,
+                     .keys = {{"totalReplicas", "3"}, {"inSyncReplicas", "2"}}});
+  s.Begin();
+  s.SendMany(0, "both", 3);
+  s.SleepFor(seconds(2));
+  s.group().Kill(2);
+  s.SendMany(0, "one", 3);
+  s.group().Kill(1);
+  Restore(s, 0, {});
+  s.group().Start(2);
+  for (int start = 0; start < 2; ++start) {
+    s.group().Kill(0);
+    s.group().Start(0);
+    EXPECT_EQ(s.AwaitMaster(), -1);
+  }
+  s.group().Start(1);
+  ASSERT_EQ(s.AwaitMaster(2), 0);
+  EXPECT_EQ(s.Read(0).size(), 6U);
+}
+
 // ROLE-10.
 RESTORE_TEST(Restore, TheMasterTellsASlaveThatItsLogHasBeenLonger) {
-  GroupOptions options = SyncPair();
-  options.sync_flush = true;
-  ReplicaScenario s(ctx, sim, options);
-  s.Begin();
-  s.SleepFor(seconds(1));
-  const sim::DiskImage snapshot = s.group().machine(1).disk().Image();
+  ReplicaScenario s(ctx, sim, kPairWithSyncFlush);
+  const sim::DiskImage snapshot = BeginWithSnapshotOfSlave(s);
   s.SendMany(0, "m", 3);
   s.group().Kill(1);
   s.SleepFor(seconds(1));
@@ -246,12 +293,8 @@ RESTORE_TEST(SafetyNet, AnUncommittedEndIsSavedWithoutAnAlarm) {
 
 // HA-121. Nobody can know that the snapshot is old, so the better log is cut.
 RESTORE_TEST(SafetyNet, AShortBurstBeforeAKillStillRaisesTheAlarm) {
-  GroupOptions options = SyncPair();
-  options.sync_flush = true;
-  ReplicaScenario s(ctx, sim, options);
-  s.Begin();
-  s.SleepFor(seconds(1));
-  const sim::DiskImage snapshot = s.group().machine(1).disk().Image();
+  ReplicaScenario s(ctx, sim, kPairWithSyncFlush);
+  const sim::DiskImage snapshot = BeginWithSnapshotOfSlave(s);
   s.SendMany(0, "m", 9);
   s.group().Kill(0);
   Restore(s, 1, snapshot);

@@ -72,6 +72,9 @@ def test_leader_kills_lose_nothing(
     for sender in (ours, *theirs):
         print(f"{sender.name} waited {statistics.median(sender.waits):.2f} s in the median, "
               f"{max(sender.waits):.2f} s at most, of {kills} kills")
+    for member in dledger:  # An ordinary failover raises no alarm.
+        assert "ha.acknowledged-records-cut" not in member.output()
+        assert "ha.store-went-back" not in member.output()
     expect_equal_logs(*(member.store for member in dledger))
 
 
