@@ -164,7 +164,7 @@ rmq_test(NAME deferred_test SRCS scenarios/delays_test.cc scenarios/transactions
 rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_members_test.cc
   scenarios/forwarding_test.cc scenarios/group_care_test.cc scenarios/log_repair_test.cc
   scenarios/controller_mode_test.cc
-  scenarios/bad_disk_test.cc scenarios/versions_test.cc scenarios/replica_sweep_test.cc
+  scenarios/small_disk_test.cc scenarios/bad_disk_test.cc scenarios/versions_test.cc scenarios/replica_sweep_test.cc
   scenarios/master_slave_test.cc scenarios/replicated_metadata_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/closed_group_test.cc DEPS rmq::harness)
 

@@ -53,9 +53,15 @@ void ReadUpTo(ReplicaScenario& group, int member, int64_t offset) {
   ASSERT_EQ(group.Commit(member, offset), ResponseCode::kSuccess);
 }
 
-void FillDisk(ReplicaScenario& group, int member) {
+// Sends leave a reserve, which only metadata records fill.
+void FillDisk(Context& ctx, ReplicaScenario& group, int member) {
   group.group().machine(member).disk().SetCapacity(0);
   while (group.Send(member, "fills the file") == ResponseCode::kSuccess) {
+  }
+  const BrokerAt broker = group.group().broker_at(member);
+  for (int version = 1;
+       SetTopicVersion(ctx, group.client(), broker, "filler", version).has_value();) {
+    ++version;
   }
 }
 
@@ -459,7 +465,7 @@ SIM_TEST_SEEDS(ReplicatedMetadata, MembersAgreeOnAnOffsetThatTheirLeaderCouldNot
   three.SendMany(old, "m", 9);
   ReadUpTo(three, old, 1);
   three.SleepFor(seconds(1));
-  FillDisk(three, old);
+  FillDisk(ctx, three, old);
   ReadUpTo(three, old, 9);
   three.group().Kill(restarted);
   three.group().Start(restarted);
@@ -478,7 +484,7 @@ SIM_TEST_SEEDS(ReplicatedMetadata, APopThatALeaderCouldNotLogCostsNoLeases, 16) 
   const int first = three.Begin();
   three.SendMany(first, "m", 12);
   ASSERT_EQ(PopTwo(three, first), 1);
-  FillDisk(three, first);
+  FillDisk(ctx, three, first);
   ASSERT_FALSE(PopTwo(three, first).has_value());
   three.group().Kill((first + 1) % 3);
   three.group().Start((first + 1) % 3);

@@ -246,7 +246,7 @@ class Broker {
     // Nothing goes before it is known who has read what.
     core_.store->OnExpiry([this](const store::Expiry& expiry) { unread_alarm_.Expiring(expiry); });
     core_.store->KeepWhatIsNeeded([this] {
-      return core_.sharing.is_behind() ? CommitLogOffset{} : core_.metadata.OldestNeeded();
+      return core_.sharing.is_behind() ? store::Pin{.from = {}} : core_.metadata.OldestNeeded();
     });
     core_.ConnectFollowers();
     core_.sharing.Start(ctx);
@@ -265,10 +265,10 @@ class Broker {
       // HA-7: a new leader has no master to go by, and only its own session knows what waits.
       if (!session_.has_value() || core_.sharing.is_behind() ||
           (core_.replication->leads() && !session_->self().role.master())) {
-        return CommitLogOffset{};
+        return store::Pin{.from = {}};
       }
-      return std::min({session_->OldestNeeded(), core_.replication->OldestNeeded(),
-                       core_.metadata.OldestNeeded()});
+      return store::Older(store::Older(session_->OldestNeeded(), core_.replication->OldestNeeded()),
+                          core_.metadata.OldestNeeded());
     });
     core_.store->OnArrival([this](const store::MessageArrival& arrival) {
       if (hears_arrivals_) session_->service().Arrived(arrival);

@@ -76,8 +76,8 @@ RoleSession::RoleSession(BrokerCore& core, Frontend& frontend, NameServerLink& l
       peers_(core.runtime, core.config, link.client()),
       service_(core, self_, peers_) {}
 
-CommitLogOffset RoleSession::OldestNeeded() const {
-  return self_.role.master() ? service_.background().OldestNeeded() : CommitLogOffset{INT64_MAX};
+store::Pin RoleSession::OldestNeeded() const {
+  return self_.role.master() ? service_.background().OldestNeeded() : store::Pin{};
 }
 
 void RoleSession::StartBackground(runtime::Gate& background) {

@@ -28,7 +28,7 @@ class RoleSession {
 
   const LocalBroker& self() const { return self_; }
   BrokerService& service() { return service_; }
-  CommitLogOffset OldestNeeded() const;
+  store::Pin OldestNeeded() const;
 
  private:
   void StartBackground(runtime::Gate& background);

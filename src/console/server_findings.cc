@@ -19,6 +19,10 @@ void FindStoreTrouble(const BrokerState& broker, Findings& findings) {
   const double used = broker.Number("commitLogDiskRatio").value_or(0);
   const bool refuses = full != broker.status.end() && full->second == "true";
   if (refuses || used >= kNearlyFull) {
+    // Apache's broker and earlier releases give no advice.
+    const auto holder = broker.status.find("diskOldestFile");
+    const auto advice = broker.status.find("diskAdvice");
+    const bool advises = holder != broker.status.end() && advice != broker.status.end();
     findings.push_back(
         {"disk_full", refuses ? Level::kError : Level::kWarning,
          refuses
@@ -26,7 +30,8 @@ void FindStoreTrouble(const BrokerState& broker, Findings& findings) {
              : fmt::format(
                    "The disk of {} is {:.0f} % full: messages may be deleted before their time.",
                    broker.name, used * 100),
-         "Free disk space, or lower fileReservedTime."});
+         advises ? holder->second + " " + advice->second
+                 : "Free disk space, or lower fileReservedTime."});
   }
   if (broker.Number("damagedRanges").value_or(0) > 0) {
     findings.push_back({"damaged_log", Level::kError,
@@ -109,14 +114,17 @@ void FindUnreachableControllers(const BrokerState& broker, const std::string& wh
 
 void FindLostRedundancy(const BrokerState& broker, const std::string& who, Findings& findings) {
   std::vector<std::string> missing;
+  bool are_all_full = true;
   for (const wire::MissingReplica& replica : broker.MissingReplicas()) {
+    are_all_full = are_all_full && replica.disk_full.value_or(false);
     missing.push_back(replica.replica_id);
   }
   if (!missing.empty()) {
     findings.push_back(
         {"replica_missing", Level::kWarning,
          fmt::format("{} lacks the replicas with these ids: {}.", who, fmt::join(missing, ", ")),
-         RemedyForMissingReplicas(broker)});
+         are_all_full ? "Their disks are full. Their own pages say what to do."
+                      : RemedyForMissingReplicas(broker)});
   }
   if (broker.ha.has_value() && broker.ha->waiting.has_value()) {
     findings.push_back({"replication_waits", Level::kWarning,

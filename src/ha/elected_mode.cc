@@ -39,8 +39,8 @@ void ElectedMode::AwaitLeader(Context& ctx, Occasion occasion) {
   // Members that draw the same random number still get different timeouts.
   const auto stagger = static_cast<uint64_t>(node_.identity.broker_id * kPollInterval.count());
   milliseconds timeout = kElectionTimeout + milliseconds(drawn + stagger) % (2 * kElectionTimeout);
-  if (occasion == Occasion::kSteppedDown || node_.is_stopping || node_.log.disk().is_relieved() ||
-      eagerness() == Eagerness::kLast) {
+  if (occasion == Occasion::kSteppedDown || node_.is_stopping ||
+      node_.log.disk().Plan().is_relieved || eagerness() == Eagerness::kLast) {
     timeout *= 3;  // It should lead only if no other member can.
   } else if (eagerness() == Eagerness::kFirst) {
     timeout /= 5;
@@ -138,10 +138,11 @@ Result<void> ElectedMode::OnRequest(Context& ctx, const Request& request, Reply&
     OnAnnouncement(request, ctx.Now());
   }
   election_.OnTerm(request.term);
-  if (node_.leads && request.headroom.has_value()) {
-    reply.headroom = leadership()->majority_headroom();
-  }
   return request.from_replica ? OnFollowerRequest(ctx, request, reply) : Result<void>();
+}
+
+std::optional<int32_t> ElectedMode::MajorityHeadroom(Tick now) {
+  return node_.leads ? std::optional(leadership_->MajorityHeadroom(now)) : std::nullopt;
 }
 
 void ElectedMode::OnAnnouncement(const Request& request, Tick now) {

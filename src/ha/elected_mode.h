@@ -23,6 +23,7 @@ class ElectedMode : public Mode, protected LeaderRules {
   [[nodiscard]] milliseconds LeaderTimeout() const final { return kLeaderTimeout; }
   Result<void> Lead(Context& ctx) final;
   [[nodiscard]] bool HasNewEpoch(const Request& request) const final;
+  std::optional<int32_t> MajorityHeadroom(Tick now) final;
   void AssertAdmitted(const Request& request) const final;
   Result<void> AdmitJavaSlave() const final;
   Result<void> CheckRoleMayChange() const final;

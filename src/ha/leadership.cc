@@ -16,6 +16,8 @@ namespace {
 constexpr seconds kCommitTimeout{5};
 constexpr seconds kTransferTimeout{1};
 constexpr seconds kStalledWrite{2};  // DLEDGER-18
+// SPACE-7. By then each follower has measured its disk again, and has reported that.
+constexpr seconds kTimeToCompareDisks{2};
 // DLEDGER-20. Members notice the loss or the return of a NameServer several seconds apart.
 constexpr seconds kTimeToRegister{10};
 constexpr int64_t kMaxReadyLagBytes = 1 << 20;
@@ -43,6 +45,7 @@ Result<void> Leadership::Run(Context& ctx) {
   if (stop.cancelled() && TransfersAtStop(ctx.Now())) static_cast<void>(TransferLeadership(ctx));
   node_.StepDown();
   node_.log.OfferUnwritten(nullptr);
+  node_.log.disk().NoteFollowersAreFull(false);
   helpers_.Close(ctx);
   RMQ_ASSERT(!node_.leads);
   RMQ_ASSERT(node_.log.writing() == store::Writing::kRefused);
@@ -66,7 +69,7 @@ Result<void> Leadership::LeaderLoop(Context& ctx) {
     RMQ_ASSERT(node_.log.committed() >= committed);
     RMQ_TRY(failure_);
     RMQ_TRY(rules_.CheckQuorum(ctx.Now()));
-    if (rules_.WaitsForMember()) waited_for_member = ctx.Now();
+    if (rules_.WaitsForMember() || followers_are_full_) waited_for_member = ctx.Now();
     const nanoseconds stalled = std::min(node_.log.UnconfirmedFor(), ctx.Now() - waited_for_member);
     const nanoseconds reconfiguring = ctx.Now() - node_.reconfiguring_since.value_or(ctx.Now());
     if (std::max(stalled, reconfiguring) > kCommitTimeout) {
@@ -87,25 +90,57 @@ Result<void> Leadership::LeaderLoop(Context& ctx) {
   return Fail(ErrorCode::kUnavailable, std::move(reason));
 }
 
-// DLEDGER-18.
-void Leadership::ReviewDisks(Tick now) {
+int32_t Leadership::HeadroomOfMajority(const raft::Ids& members) const {
   std::multimap<int32_t, std::string, std::greater<>> by_headroom;
-  for (const std::string& id : Progress(now).ready) {
-    if (id != node_.identity.member) {
-      by_headroom.emplace(node_.replicas.all().at(id).headroom.value_or(store::kLeastHeadroom), id);
-    } else if (node_.store.BusyFor() < kStalledWrite) {
-      by_headroom.emplace(node_.log.disk().headroom(), id);
-    }
+  for (const std::string& id : members) {
+    by_headroom.emplace(id == node_.identity.member
+                            ? node_.log.disk().Plan().headroom
+                            : node_.replicas.all().at(id).headroom.value_or(store::kLeastHeadroom),
+                        id);
   }
-  majority_headroom_ = store::kLeastHeadroom;
   raft::Ids best;
   for (const auto& [headroom, id] : by_headroom) {
     best.insert(id);
-    if (!rules_.CanCommitWith(best)) continue;
-    majority_headroom_ = std::clamp(headroom, store::kLeastHeadroom, store::kMostHeadroom);
-    break;
+    if (rules_.CanCommitWith(best)) {
+      return std::clamp(headroom, store::kLeastHeadroom, store::kMostHeadroom);
+    }
   }
-  node_.log.disk().NoteHeadroomOfMajority(majority_headroom_);
+  return store::kLeastHeadroom;
+}
+
+int64_t Leadership::SumOfHeadrooms() const {
+  int64_t sum = node_.log.disk().Plan().headroom;
+  for (const auto& [id, replica] : node_.replicas.all()) sum += replica.headroom.value_or(0);
+  return sum;
+}
+
+int32_t Leadership::MajorityHeadroom(Tick now) {
+  if (SumOfHeadrooms() != reviewed_sum_) ReviewDisks(now);
+  return majority_headroom_;
+}
+
+// DLEDGER-18. Only the other members can relieve the leader.
+void Leadership::ReviewDisks(Tick now) {
+  reviewed_sum_ = SumOfHeadrooms();
+  const raft::Ids ready = Progress(now).ready;
+  raft::Ids others = ready;
+  others.erase(node_.identity.member);
+  majority_headroom_ = HeadroomOfMajority(node_.store.BusyFor() < kStalledWrite ? ready : others);
+  node_.log.disk().NoteHeadroomOfMajority(HeadroomOfMajority(others));
+
+  // SPACE-8.
+  const raft::Ids heard = HeardWithin(kCommitTimeout, now);
+  raft::Ids with_room = heard;
+  std::erase_if(with_room, [&](const std::string& id) { return node_.HasFullDisk(id, now); });
+  followers_are_full_ = rules_.CanCommitWith(heard) && !rules_.CanCommitWith(with_room);
+  node_.log.disk().NoteFollowersAreFull(followers_are_full_);
+
+  const store::SpacePlan plan = node_.log.disk().Plan();
+  if (!plan.hands_over) {
+    hands_over_at_ = kNever;
+  } else if (hands_over_at_ == kNever) {
+    hands_over_at_ = plan.is_short ? now + kTimeToCompareDisks : now;
+  }
 }
 
 // DLEDGER-20.
@@ -185,7 +220,7 @@ std::optional<raft::Peer> Leadership::ChooseSuccessor(Tick now) const {
 std::string Leadership::ReasonToTransferLeadership(Tick now) const {
   const raft::Progress progress = Progress(now);
   if (std::string reason = rules_.ReasonToTransfer(progress); !reason.empty()) return reason;
-  if (majority_headroom_ >= 0 && node_.log.disk().is_relieved()) {
+  if (now >= hands_over_at_) {
     RMQ_REACHED("ha: a leader with a bad disk transfers leadership");
     return node_.log.disk().Trouble();
   }

@@ -75,13 +75,16 @@ class Leadership {
   bool HasPoorDisk(const std::string& id) const;
   bool is_transferring() const { return !successor_.empty(); }
   // DLEDGER-18: each disk of some group of ready members that can commit has this headroom or more.
-  int32_t majority_headroom() const { return majority_headroom_; }
+  // It follows each change of a member's headroom at once, since a small disk fills fast.
+  int32_t MajorityHeadroom(Tick now);
 
  private:
   Result<void> LeaderLoop(Context& ctx);
   void StepDownFor(Error error);
   std::string ReasonToTransferLeadership(Tick now) const;
   void ReviewDisks(Tick now);
+  int32_t HeadroomOfMajority(const raft::Ids& members) const;
+  int64_t SumOfHeadrooms() const;
   void ReviewRegistrations(Tick now);
   bool TransfersAtStop(Tick now) const;
   bool IsFitToSucceed(const std::string& id, const raft::Ids& ready) const;
@@ -96,6 +99,9 @@ class Leadership {
   LeaderRules& rules_;
   Tick since_;
   int32_t majority_headroom_ = store::kLeastHeadroom;
+  bool followers_are_full_ = false;
+  int64_t reviewed_sum_ = 0;     // SumOfHeadrooms at the last review
+  Tick hands_over_at_ = kNever;  // because of its disk
   // Since then a follower has been registered at a NameServer, and this leader has not.
   std::optional<Tick> unregistered_since_;
   std::map<std::string, Tick> last_heard_;

@@ -116,6 +116,8 @@ struct Request {
   std::optional<std::string> former_proof;  // kProof: made with Options::former_secret
   // DLEDGER-18. kFetch: that of the sender's disk. kLead: that of a majority.
   std::optional<int32_t> headroom;
+  std::optional<bool>
+      disk_full;                 // kFetch: the sender refuses sends, and can't make room (SPACE-8).
   std::optional<bool> stopping;  // kFetch: the sender will stop soon, and should not lead (HA-111).
   std::optional<bool> registered;    // kFetch: a NameServer lists the sender (DLEDGER-20).
   std::optional<MemberNotes> notes;  // kFetch: in the first one, and whenever they have changed
@@ -128,6 +130,7 @@ struct Request {
     v.Field("ahead", pipelined);
     v.Field("ask", type);
     v.Field("asked", recipient);
+    v.Field("diskFull", disk_full);
     v.Field("end", end);
     v.Field("epochId", epoch_id);
     v.Field("follows", from_replica);
@@ -193,6 +196,7 @@ struct Reply {
   std::optional<std::string> nonce;  // kChallenge
   std::optional<std::string> proof;  // kProof: only if the client's proof was right
   std::optional<int32_t> headroom;   // kFetch: that of a majority (DLEDGER-18)
+  std::optional<bool> disk_full;  // kFetch: the sender refuses sends for lack of space (SPACE-5).
   // kDescribe: Host::RecentDeletions
   std::optional<std::set<std::string>> recent_deletions;
   Bytes body;
@@ -204,6 +208,7 @@ struct Reply {
     v.Field("committed", committed);
     v.Field("deleted", deleted);
     v.Field("deletions", deletions);
+    v.Field("diskFull", disk_full);
     v.Field("fileSize", file_size);
     v.Field("granted", granted);
     v.Field("hasMessages", has_messages);

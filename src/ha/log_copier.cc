@@ -294,7 +294,9 @@ Result<void> LogCopier::Step(Context& ctx) {
   request.end = node_.log.held().value;
   request.log_intact = !node_.integrity.is_suspect();
   request.notes = TakeChangedNotes(ctx.Now());
-  if (link_->version() >= kLinkVersionWithHeadroom) request.headroom = node_.log.disk().headroom();
+  const store::SpacePlan space = node_.log.disk().Plan();
+  if (link_->version() >= kLinkVersionWithHeadroom) request.headroom = space.headroom;
+  if (space.is_stuck || (space.is_relieved && space.refuses())) request.disk_full = true;
   if (node_.is_stopping) request.stopping = true;
   request.from = assembler_.next();
   RMQ_ASSERT(request.end <= request.from);
@@ -312,6 +314,10 @@ Result<void> LogCopier::Step(Context& ctx) {
     RMQ_TRY(node_.log.MatchDeletionsAtEnd(ctx, reply.deleted, reply.log.begin));
   }
   node_.source->end = CommitLogOffset{reply.log.end};
+  if (purpose_ == Purpose::kFollow) {
+    node_.log.disk().NoteMastersLog(CommitLogOffset{reply.log.begin}, node_.source->end,
+                                    reply.disk_full.value_or(false));
+  }
   node_.source->heard = ctx.Now();
   node_.copy_rate.Record(ctx.Now(), node_.log.written());
   RMQ_TRY(node_.SaveRoster(ctx));

@@ -212,6 +212,9 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
     node_.ChooseLogFormat(mode_.ExpectedReplicas());
   }
   if (request.notes.has_value()) connection.notes = std::make_shared<MemberNotes>(*request.notes);
+  // In controller mode, elections and operators know a member by different names.
+  node_.NoteDiskOf(request.member, request.disk_full.value_or(false), now);
+  node_.NoteDiskOf(connection.member->id, request.disk_full.value_or(false), now);
   node_.replicas.Report(request.member, {.link = connection.number,
                                          .peer = connection.link.peer(),
                                          .member = *connection.member,
@@ -334,6 +337,8 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
   reply.deleted = std::move(deletions.topics);
   reply.log = {.epochs = {}, .begin = log.begin().value, .end = log.offered().value};
   reply.sync = log.NeedsSync(from);
+  if (request.headroom.has_value()) reply.headroom = mode_.MajorityHeadroom(ctx.Now());
+  if (node_.leads && log.disk().Plan().refuses()) reply.disk_full = true;
   reply.committed = log.committed().value;
   RMQ_ASSERT(reply.committed <= reply.log.end);
   RMQ_ASSERT(std::ssize(reply.body.view()) <= kMaxFetchBytes);

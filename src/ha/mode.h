@@ -70,6 +70,9 @@ class Mode {
   virtual Result<void> Lead(Context& ctx) = 0;
   // Whether the sender of the fetch `request` may adopt a new epoch without comparing the logs.
   [[nodiscard]] virtual bool HasNewEpoch(const Request& /*request*/) const { return false; }
+  // DLEDGER-18: what a leader tells its followers of the disks. Empty: the mode does not compare
+  // them.
+  virtual std::optional<int32_t> MajorityHeadroom(Tick /*now*/) { return std::nullopt; }
   // Called before the acknowledgement in `request` counts. Asserts that the mode has admitted it.
   virtual void AssertAdmitted(const Request& /*request*/) const {}
   // Fails if the mode has no place for Apache's Java broker as a slave.

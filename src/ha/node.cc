@@ -16,6 +16,7 @@ namespace rmq::ha {
 namespace {
 
 constexpr seconds kRepairWait{15};
+constexpr seconds kFullDiskCounts{10};
 constexpr size_t kMostPeerWarnings = 64;  // in a minute
 
 // HA-61: a copy of a store must not call the brokers of the cluster that it was taken from.
@@ -262,10 +263,26 @@ bool Node::IsNewWarning(const std::string& text) {
 }
 
 // HA-7.
-CommitLogOffset Node::OldestNeeded() const {
-  CommitLogOffset oldest = leads ? CommitLogOffset{INT64_MAX} : source_begin;
-  for (const auto& [name, replica] : replicas.all()) oldest = std::min(oldest, replica.end);
+store::Pin Node::OldestNeeded() const {
+  using enum store::Pin::Holder;
+  store::Pin oldest = leads ? store::Pin{} : store::Pin{.from = source_begin, .holder = kMaster};
+  for (const auto& [name, replica] : replicas.all()) {
+    oldest =
+        store::Older(oldest, {.from = replica.end, .holder = kReplica, .name = replica.member.id});
+  }
   return oldest;
+}
+
+void Node::NoteDiskOf(const std::string& member, bool is_full, Tick now) {
+  std::erase_if(full_disks_, [&](const auto& said) {
+    return said.first == member || now - said.second >= kFullDiskCounts;
+  });
+  if (is_full) full_disks_.emplace(member, now);
+}
+
+bool Node::HasFullDisk(const std::string& member, Tick now) const {
+  const auto said = full_disks_.find(member);
+  return said != full_disks_.end() && now - said->second < kFullDiskCounts;
 }
 
 }  // namespace rmq::ha

@@ -254,7 +254,11 @@ class Node {
   const std::string& last_warning() const { return last_warning_; }
 
   // No replica needs the log before this offset.
-  CommitLogOffset OldestNeeded() const;
+  store::Pin OldestNeeded() const;
+
+  // SPACE-8. A replica that can't copy asks again every few seconds, and is missing in between.
+  void NoteDiskOf(const std::string& member, bool is_full, Tick now);
+  [[nodiscard]] bool HasFullDisk(const std::string& member, Tick now) const;
 
   runtime::Runtime& runtime;
   store::MessageStore& store;
@@ -285,6 +289,9 @@ class Node {
 
   // The master that this replica is connected to, if that is one of our brokers.
   std::optional<RosterEntry> master;
+  // The address of the master that this replica can't copy from because of its own disk. Forwarding
+  // needs no disk, so it goes on. Empty: there is none.
+  std::string master_without_copying;
   // When this node last lost its master, or stepped down. Empty: neither has happened yet.
   std::optional<Tick> master_lost_at;
 
@@ -310,6 +317,7 @@ class Node {
   bool files_agree_ = true;  // the primary file and replica.json
   runtime::Mutex saving_;
   std::string last_warning_;
+  std::map<std::string, Tick> full_disks_;     // by member: when it last said so
   std::map<std::string, Tick> peer_warnings_;  // when each was logged
 };
 

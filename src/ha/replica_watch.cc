@@ -73,9 +73,10 @@ void ReplicaWatch::Review(Tick now) {
       // A leader that refuses puts may have sent this replica away to succeed it.
       RMQ_REACHED("ha: a master warns of a missing replica");
       seen.next_warning = now + kAbsenceWarningInterval;
-      RMQ_LOG(node_.runtime.log(), kWarn, "ha",
-              "the replica {} is missing, so new messages have one copy less. {}",
-              member.Describe(), mode_.AdviceForMissingReplica());
+      RMQ_LOG(
+          node_.runtime.log(), kWarn, "ha",
+          "the replica {} is missing, so new messages have one copy less. {}", member.Describe(),
+          node_.HasFullDisk(member.id, now) ? "Its disk is full" : mode_.AdviceForMissingReplica());
     }
   }
 }

@@ -15,6 +15,8 @@ namespace rmq::ha {
 namespace {
 
 constexpr seconds kBadDiskPause{4};
+// A leader steps down unless it hears from a majority.
+constexpr milliseconds kPauseOfNeededMember{250};
 
 class RoleLoop {
  public:
@@ -27,9 +29,10 @@ class RoleLoop {
   bool is_outdated() { return election_.role_scope().cancelled(); }
   void ServeAsFollower();
   Result<void> Elect(Context& ctx, Occasion occasion);
-  void RestDisk(Context& ctx);
+  bool RestDisk(Context& ctx, const Error& error);
   Result<void> Follow(Context& ctx);
   Result<void> Copy(Context& ctx, const std::string& address);
+  Result<void> Copy(Context& ctx, LogCopier& copier, const std::string& address);
   Result<void> Lead(Context& ctx);
   void AcceptLoss();
 
@@ -45,6 +48,9 @@ void RoleLoop::Run(Context& ctx) {
     RMQ_ASSERT(!node_.source.has_value());
     RMQ_ASSERT(node_.truncation_count % 2 == 0);
     election_.BeginRole();
+    if (election_->leads() || election_->leader().empty() || occasion != Occasion::kLeaderLeft) {
+      node_.master_without_copying.clear();
+    }
     Result<void> ended;
     if (election_->leads()) {
       ended = Lead(ctx);
@@ -57,9 +63,10 @@ void RoleLoop::Run(Context& ctx) {
       occasion = is_outdated() ? Occasion::kNewTerm : Occasion::kFailed;
     }
     if (ended.has_value() || is_outdated()) continue;
-    if (node_.log.disk().is_relieved()) {
-      RestDisk(ctx);
-      if (is_outdated()) continue;
+    if (!node_.master_without_copying.empty() || node_.log.disk().Plan().is_relieved) {
+      const bool has_leader = RestDisk(ctx, ended.error());
+      if (is_outdated()) occasion = Occasion::kNewTerm;
+      if (has_leader || is_outdated()) continue;
     } else {
       node_.WarnOnce(ended.error().message());
     }
@@ -77,16 +84,27 @@ Result<void> RoleLoop::Elect(Context& ctx, Occasion occasion) {
   return mode_.Elect(ctx, occasion);
 }
 
-// DLEDGER-19. Without the pause, this member would fail to follow several times a second.
-void RoleLoop::RestDisk(Context& ctx) {
+// DLEDGER-19. Without the pause, this member would fail to follow many times a second. Returns
+// whether it still has a leader to follow: its own disk is no reason for an election.
+bool RoleLoop::RestDisk(Context& ctx, const Error& error) {
   const store::DiskUse& disk = node_.log.disk();
-  node_.WarnOfPeer("the replica group goes on without this member: " + disk.Trouble());
-  if (election_->leads()) return;
+  const auto is_spare = [&] {
+    const store::SpacePlan plan = disk.Plan();
+    return plan.is_relieved && (error.code() != ErrorCode::kNoSpace || plan.room_for_copies == 0);
+  };
+  const auto hears_leader = [&] { return ctx.Now() - election_.leader_heard < kLeaderTimeout; };
+  if (disk.Plan().is_relieved) {
+    node_.WarnOfPeer("the replica group goes on without this member: " + disk.Trouble());
+  } else {
+    node_.WarnOnce(error.message());
+  }
+  if (election_->leads()) return false;
   Context stoppable = ctx.WithCancellation(election_.role_scope());
   Context timed = stoppable.WithTimeout(kBadDiskPause);
-  while (disk.is_relieved() && ctx.Now() - election_.leader_heard < kLeaderTimeout &&
-         timed.SleepFor(kPollInterval).has_value()) {
+  static_cast<void>(timed.SleepFor(node_.options.elects() ? kPauseOfNeededMember : seconds(1)));
+  while (is_spare() && hears_leader() && timed.SleepFor(kPollInterval).has_value()) {
   }
+  return !node_.master_without_copying.empty() && hears_leader();
 }
 
 // Always returns an error.
@@ -111,6 +129,20 @@ Result<void> RoleLoop::Follow(Context& ctx) {
 Result<void> RoleLoop::Copy(Context& ctx, const std::string& address) {
   LogCopier copier(node_, election_.role_scope(), LogCopier::Purpose::kFollow,
                    mode_.LeaderTimeout());
+  const Result<void> copied = Copy(ctx, copier, address);
+  const bool is_own_disk =
+      copied.error().code() == ErrorCode::kNoSpace ||
+      (copied.error().code() == ErrorCode::kIoError && node_.log.disk().Plan().is_relieved);
+  node_.master_without_copying.clear();
+  if (is_own_disk && node_.master.has_value() && !is_outdated()) {
+    RMQ_REACHED("ha: a member that can't copy goes on forwarding");
+    node_.master_without_copying = node_.master->address;
+    election_.leader_heard = ctx.Now();
+  }
+  return copied;
+}
+
+Result<void> RoleLoop::Copy(Context& ctx, LogCopier& copier, const std::string& address) {
   RMQ_TRY(copier.Connect(ctx, address));
   RMQ_TRY(mode_.AcceptLeader(ctx, copier.described()));
   RMQ_TRY(copier.Match(ctx));

@@ -22,7 +22,7 @@ std::optional<std::string> FindHandicap(const Node& node, const Mode& mode,
                                         const Replicas::Replica& replica) {
   if (replica.is_stopping) return "it was told to stop";
   if (replica.is_registered == false && node.host.IsRegistered()) return "it reaches no NameServer";
-  if (replica.headroom.value_or(0) < 0 && node.log.disk().headroom() >= 0) {
+  if (replica.headroom.value_or(0) < 0 && node.log.disk().Plan().headroom >= 0) {
     return "its disk is nearly full, or fails";
   }
   return mode.HandicapOf(replica.member);
@@ -89,6 +89,7 @@ wire::HaRuntimeInfo StatusOf(const Node& node, const Mode& mode, const ReplicaWa
     info.missing_replicas->push_back({.addr = member.address,
                                       .away_millis = away_for / milliseconds(1),
                                       .broker_id = member.broker_id,
+                                      .disk_full = OnlyIfSet(node.HasFullDisk(member.id, now)),
                                       .learner = OnlyIfSet(mode.IsLearner(member)),
                                       .replica_id = member.id});
   }

@@ -2,7 +2,6 @@ rmq_library(NAME store
   SRCS
     files/checkpoint.cc
     files/checksum_files.cc
-    files/disk_use.cc
     files/failing_pages.cc
     files/file_name.cc
     files/open_files.cc
@@ -44,6 +43,9 @@ rmq_library(NAME store
     replicated_log.cc
     retention.cc
     scrubber.cc
+    space/disk_use.cc
+    space/space_policy.cc
+    space/space_text.cc
     store_options.cc
     timer/timer_checkpoint.cc
     timer/timer_counts.cc
@@ -59,6 +61,7 @@ rmq_library(NAME store
     write/commit_queue.cc
     write/dispatcher.cc
     write/light_properties.cc
+    write/log_room.cc
   DEPS rmq::raft rmq::runtime rmq::wire)
 rmq_test(NAME store_test
   SRCS
@@ -81,6 +84,12 @@ rmq_test(NAME store_model_test SRCS store_model_test.cc
 if(RMQ_TESTS)
   set_tests_properties(store_model_test PROPERTIES
     ENVIRONMENT "RC_PARAMS=max_success=500 seed=1")
+endif()
+rmq_test(NAME space_policy_test SRCS space/space_policy_test.cc
+  DEPS rmq::store rapidcheck rapidcheck_gtest)
+if(RMQ_TESTS)
+  set_tests_properties(space_policy_test PROPERTIES
+    ENVIRONMENT "RC_PARAMS=max_success=20000 seed=1")
 endif()
 rmq_test(NAME timer_store_test SRCS timer/timer_files_test.cc timer/timer_store_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME retention_test SRCS retention_test.cc DEPS rmq::store rmq::sim)

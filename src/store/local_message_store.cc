@@ -46,7 +46,7 @@ LocalMessageStore::LocalMessageStore(runtime::Executor& executor, runtime::Runti
       mender_(state_, appender_, checkpointer_),
       reader_(state_, records_, mender_),
       indexer_(state_, appender_, reader_),
-      retention_(state_, appender_, checkpointer_, [this](const Expiry& expiry) {
+      retention_(state_, appender_, checkpointer_, reader_, [this](const Expiry& expiry) {
         for (ExpiryCallback& expiring : expiring_) expiring(expiry);
       }) {}
 
@@ -62,6 +62,8 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
       std::ranges::any_of(entries, [](const auto& entry) { return entry.name == kAbortFile; });
   Recovery recovery(state_, std::move(checkpoint), was_aborted_);
   RMQ_TRY(recovery.Run(ctx));
+  state_.disk.Watch(*state_.log, state_.positions, state_.options.root);
+  RMQ_TRY(CheckDiskSize(ctx));
   RMQ_TRY(state_.checkpoint, CheckpointFile::Open(ctx, *state_.directory));
   // In this order: a checkpoint that says "clean" must not meet a running store.
   RMQ_TRY(MarkRunning(ctx));
@@ -72,7 +74,6 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
           state_.options.root, state_.log->min_offset().value, state_.positions.readable().value,
           state_.queues->queue_count());
 
-  state_.disk.Watch(state_.log->path(), state_.options.root);
   appender_.Start(gate_);
   state_.executor.Spawn(gate_, "store queues", [this](Context& own) { checkpointer_.Run(own); });
   if (state_.index != nullptr) {
@@ -88,6 +89,15 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
                         [this](Context& own) { floor_keeper_.Run(own); });
   state_.executor.Spawn(upkeep_gate_, "store scrubber",
                         [this](Context& own) { scrubber_.Run(own); });
+  return {};
+}
+
+// SPACE-9. A store that has records must open, so that they can be read.
+Result<void> LocalMessageStore::CheckDiskSize(Context& ctx) {
+  static_cast<void>(state_.disk.Measure(ctx));  // Retention reports it if this keeps failing.
+  const Result<void> checked = state_.disk.CheckSize();
+  if (checked.has_value() || state_.log->empty()) return checked;
+  RMQ_LOG(state_.runtime.log(), kWarn, "store", "{}", checked.error().message());
   return {};
 }
 
@@ -445,7 +455,7 @@ StoreStats LocalMessageStore::Stats() const {
   stats.unwritten_queue_count = state_.queues->unwritten_count();
   stats.damaged_range_count = state_.damage.ranges().size();
   stats.damaged_bytes = state_.damage.bytes();
-  stats.disk_full = state_.disk.full();
+  stats.disk_full = state_.disk.Plan().refuses();
   return stats;
 }
 

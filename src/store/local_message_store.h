@@ -72,7 +72,7 @@ class LocalMessageStore final : public MessageStore {
     state_.retention = std::move(options);
     state_.retention_wanted.NotifyOne();
   }
-  void KeepWhatIsNeeded(std::function<CommitLogOffset()> oldest) override {
+  void KeepWhatIsNeeded(std::function<Pin()> oldest) override {
     state_.oldest_needed = std::move(oldest);
   }
   void DeleteExpired() override { retention_.DeleteExpired(); }
@@ -95,6 +95,7 @@ class LocalMessageStore final : public MessageStore {
   Result<void> TruncateTo(Context& ctx, CommitLogOffset end) override;
 
  private:
+  Result<void> CheckDiskSize(Context& ctx);
   Result<void> OpenDirectory(Context& ctx);
   Result<void> CheckCheckpointIsReadable(Context& ctx);
   Result<void> MarkRunning(Context& ctx);

@@ -38,6 +38,7 @@
 #include "runtime/runtime.h"
 #include "store/put_run.h"
 #include "store/queue/consume_queue.h"
+#include "store/space/pin.h"
 #include "store/store_options.h"
 #include "wire/message.h"
 
@@ -270,9 +271,9 @@ class MessageStore {
   // From the next look on. Nothing goes before an interval is set, so that who wants to know of it
   // (OnExpiry) can be ready.
   virtual void SetRetention(RetentionOptions options) = 0;
-  // Log files from the place on that `oldest` names do not expire; on a disk that is nearly full
+  // Log files from the place on that `oldest` pins do not expire; on a disk that is nearly full
   // they go all the same. `oldest` must not suspend, and lives as long as the store.
-  virtual void KeepWhatIsNeeded(std::function<CommitLogOffset()> oldest) = 0;
+  virtual void KeepWhatIsNeeded(std::function<Pin()> oldest) = 0;
   // Soon removes what is older than fileReservedTime, whatever the hour.
   virtual void DeleteExpired() = 0;
 

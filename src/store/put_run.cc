@@ -48,6 +48,7 @@ PutView PutView::Of(MessageToStore& message) {
           .parts = message.parts,
           .wait_store_ok = message.wait_store_ok,
           .is_copy = message.is_copy,
+          .is_delivery = message.is_delivery,
           .is_metadata = message.is_metadata,
           .needs_sync = message.needs_sync};
 }

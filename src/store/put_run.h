@@ -45,6 +45,8 @@ struct MessageToStore {
   bool wait_store_ok = true;
   // A copy of a message that was accepted earlier: max_message_size does not apply to it.
   bool is_copy = false;
+  // It ends the wait of a timer, a delay or a transaction, so a full disk still takes it (SPACE-4).
+  bool is_delivery = false;
   // Set for messages of kMetadataTopic, and for them alone.
   bool is_metadata = false;
   // Synced before it is readable, here and at the replicas, whatever the flush mode.
@@ -93,6 +95,7 @@ struct PutView {
   std::span<const BatchPart> parts;
   bool wait_store_ok = true;
   bool is_copy = false;
+  bool is_delivery = false;
   bool is_metadata = false;
   bool needs_sync = false;
   // Null only in a result of Of. REQUIRES: it is that of this message, which is no batch and of no

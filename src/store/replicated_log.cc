@@ -91,7 +91,7 @@ int32_t ReplicatedLog::format() const {
 }
 void ReplicatedLog::RequireQuorum() {
   state_.positions.RequireQuorum(begin());
-  state_.disk.NoteHeadroomOfMajority(kMostHeadroom);  // until a leader has had time to say
+  state_.disk.NoteElections();
 }
 void ReplicatedLog::Commit(CommitLogOffset until) {
   state_.positions.MarkCommitted(until);

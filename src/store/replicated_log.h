@@ -21,8 +21,8 @@
 #include "base/time.h"
 #include "base/unique_function.h"
 #include "runtime/context.h"
-#include "store/files/disk_use.h"
 #include "store/log/log_damage.h"
+#include "store/space/disk_use.h"
 #include "wire/message.h"
 
 namespace rmq::store {

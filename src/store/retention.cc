@@ -10,6 +10,7 @@
 #include "base/sim_assert.h"
 #include "runtime/log_event.h"
 #include "store/log/log_scanner.h"
+#include "store/space/space_text.h"
 #include "wire/message.h"
 
 namespace rmq::store {
@@ -19,30 +20,50 @@ namespace {
 constexpr milliseconds kFirstLook{1000};
 // Between looks that somebody has asked for.
 constexpr milliseconds kLeastPause{1000};
+// SPACE-7: members that elect their master compare their disks, which needs recent figures.
+constexpr seconds kMeasureIntervalOfMembers{1};
 constexpr int64_t kLongestAgeMs = int64_t{100} * 365 * 24 * 3600 * 1000;
+
+std::string_view WordsFor(Deletion reason) {
+  if (reason == Deletion::kGoneAtMaster) return "as the master has removed it";
+  return reason == Deletion::kEarly ? "although not expired" : "expired";
+}
 
 }  // namespace
 
 void Retention::Run(Context& ctx) {
-  const RetentionOptions& options = state_.retention;
   opened_at_ = ctx.Now();
   opened_wall_ = state_.runtime.clock().WallNow();
   full_until_ = state_.log->FileBegin(state_.positions.written());
-  for (;;) {
-    while (options.interval.count() == 0) {
-      if (!state_.retention_wanted.Wait(ctx).has_value()) return;
-    }
-    // Not at once, whoever asks.
-    const Tick due = ctx.Now() + (looked_ ? options.interval : kFirstLook);
-    if (!ctx.SleepFor(std::min(kLeastPause, options.interval)).has_value()) return;
-    if (!by_hand_) {
-      Context until_due = ctx.WithDeadline(due);
-      static_cast<void>(state_.retention_wanted.Wait(until_due));
-    }
-    if (!ctx.Check().has_value() || state_.failure.has_value()) return;
+  while (AwaitLook(ctx).has_value() && !state_.failure.has_value()) {
     Look(ctx);
     looked_ = true;
   }
+}
+
+// RETAIN-4. Only a disk that lacks room for the log's next file is looked at without a pause.
+Result<void> Retention::AwaitLook(Context& ctx) {
+  const RetentionOptions& options = state_.retention;
+  while (options.interval.count() == 0) RMQ_TRY(state_.retention_wanted.Wait(ctx));
+  const Tick earliest = ctx.Now() + std::min(kLeastPause, options.interval);
+  Tick due = by_hand_ ? earliest : ctx.Now() + (looked_ ? options.interval : kFirstLook);
+  while (ctx.Now() < due) {
+    if (std::exchange(state_.next_file_is_due, false)) {
+      if (state_.disk.Measure(ctx).has_value() && state_.disk.Plan().is_short) break;
+      state_.log_cleaned.NotifyAll();
+      continue;
+    }
+    const bool elects = state_.positions.needs_quorum();
+    Context timed =
+        ctx.WithDeadline(elects ? std::min(due, ctx.Now() + kMeasureIntervalOfMembers) : due);
+    const bool is_woken = state_.retention_wanted.Wait(timed).has_value();
+    RMQ_TRY(ctx.Check());
+    if (by_hand_ || (is_woken && !state_.next_file_is_due)) due = std::min(due, earliest);
+    if (is_woken || !elects || ctx.Now() >= due) continue;
+    const bool was_short = state_.disk.Plan().is_short;
+    if (state_.disk.Measure(ctx).has_value() && !was_short && state_.disk.Plan().is_short) break;
+  }
+  return ctx.Check();
 }
 
 void Retention::DeleteExpired() {
@@ -60,9 +81,10 @@ void Retention::Look(Context& ctx) {
 }
 
 Result<void> Retention::Clean(Context& ctx) {
-  NoteAges(ctx.Now());
   RMQ_TRY(state_.disk.Measure(ctx));
   const Result<void> log = CleanLog(ctx);
+  state_.log_cleaned.NotifyAll();
+  state_.disk.LogChanges();
   // Also if the log could not be cleaned: it frees space, too.
   RMQ_TRY(CleanDerived(ctx));
   return log;
@@ -72,47 +94,59 @@ Result<void> Retention::Clean(Context& ctx) {
 
 Result<void> Retention::CleanLog(Context& ctx) {
   for (int count = 0; count < state_.retention.files_at_a_time; ++count) {
-    RMQ_TRY(const Reason reason, ReasonToRemove(ctx));
-    if (reason == Reason::kNone) {
+    RMQ_TRY(const SpacePlan plan, JudgeOldest(ctx));
+    if (!plan.deletes()) {
       by_hand_ = false;
       state_.disk.ForgetNoSpace();
       return {};
     }
-    RMQ_TRY(const bool removed, RemoveOldest(ctx, reason));
+    RMQ_TRY(const bool removed, RemoveOldest(ctx, plan.deletion));
     RMQ_SOMETIMES("store: a log file can't go yet", !removed);
     if (!removed) return {};
-    RMQ_TRY(ctx.SleepFor(state_.retention.pause_between_logs));
+    state_.log_cleaned.NotifyAll();
+    if (!state_.next_file_is_due) RMQ_TRY(ctx.SleepFor(state_.retention.pause_between_logs));
     // The next one goes only if it must.
     RMQ_TRY(state_.disk.Measure(ctx));
   }
   return {};
 }
 
-// The oldest file is not the one that is written to, and all of it is durable and readable.
-bool Retention::HasRemovable() const {
-  if (state_.log->empty()) return false;
-  const CommitLogOffset end = state_.log->min_offset() + state_.log->file_size();
-  return end <= state_.positions.synced() && end <= state_.positions.readable() &&
-         state_.log->HasFile(end);
+// The age may take a read from the disk, so it is found only when it decides something.
+Result<SpacePlan> Retention::JudgeOldest(Context& ctx) {
+  NoteAges(ctx.Now());
+  state_.disk.NoteTimeToDelete(by_hand_ || IsTime());
+  const SpacePlan before = state_.disk.Plan();
+  if (before.deletion == Deletion::kStillWritten) return before;
+  const CommitLogOffset oldest = state_.log->min_offset();
+  bool is_expired = false;
+  if (before.wants_expired) {
+    RMQ_TRY(const nanoseconds age, AgeOfOldest(ctx));
+    is_expired = age >= state_.retention.reserved;
+  }
+  Pin pin = FindPin(ctx);
+  state_.disk.NoteOldest(is_expired && oldest == state_.log->min_offset(), std::move(pin));
+  const SpacePlan plan = state_.disk.Plan();
+  RMQ_SOMETIMES("store: an expired log file is still needed",
+                is_expired && plan.deletion == Deletion::kPinned);
+  return plan;
 }
 
-// RETAIN-1, RETAIN-2, RETAIN-4, RETAIN-5.
-Result<Retention::Reason> Retention::ReasonToRemove(Context& ctx) {
-  if (!HasRemovable()) return Reason::kNone;
-  const bool forced = state_.retention.forced_enabled && state_.disk.above_forced();
-  if (!forced && !by_hand_ && !state_.disk.above_max_used() && !IsTime()) return Reason::kNone;
-  RMQ_TRY(const nanoseconds age, AgeOfOldest(ctx));
-  if (age >= state_.retention.reserved && !IsNeeded()) return Reason::kExpired;
-  // DLEDGER-19: this member may lead again, and would then lack what the others still have.
-  return forced && !state_.disk.is_relieved() ? Reason::kForced : Reason::kNone;
-}
-
-// RETAIN-12: a message that waits for its time is still to be read.
-bool Retention::IsNeeded() const {
+// RETAIN-12. A message that pins the oldest file is read, so that an operator is told its topic.
+Pin Retention::FindPin(Context& ctx) {
+  if (!state_.oldest_needed) return {};
+  const Pin before = state_.oldest_needed();
   const CommitLogOffset end = state_.log->min_offset() + state_.log->file_size();
-  const bool needed = state_.oldest_needed && state_.oldest_needed() < end;
-  RMQ_SOMETIMES("store: an expired log file is still needed", needed);
-  return needed;
+  if (before.holder > Pin::Holder::kTransaction || before.from < state_.log->min_offset() ||
+      before.from >= end) {
+    return before;
+  }
+  const Result<Bytes> record = reader_.MessageAt(ctx, before.from);
+  Pin pin = state_.oldest_needed();
+  if (!record.has_value() || pin.from != before.from) return pin;
+  if (const auto message = wire::DecodeStoredMessage(record->view()); message.has_value()) {
+    pin.name = DescribeWaitingMessage(*message, state_.runtime.clock().WallNow());
+  }
+  return pin;
 }
 
 bool Retention::IsTime() const {
@@ -133,17 +167,22 @@ Result<bool> Retention::IsPromised(Context& ctx, CommitLogOffset end) {
   return checkpointer_.promised() >= end;
 }
 
-Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
-  RMQ_ASSERT(reason != Reason::kNone);
+Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
+  const bool is_forced = reason != Deletion::kExpired;
   const CommitLogOffset end = state_.log->min_offset() + state_.log->file_size();
   RMQ_TRY(const bool promised, IsPromised(ctx, end));
   if (!promised) return false;
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   // The log may have been truncated meanwhile.
-  if (!HasRemovable() || end != state_.log->min_offset() + state_.log->file_size()) return false;
+  if (state_.disk.Plan().deletion != reason || end > checkpointer_.promised() ||
+      end != state_.log->min_offset() + state_.log->file_size()) {
+    return false;
+  }
   RMQ_TRY(const std::vector<ConsumeQueueStore::Front> fronts, state_.queues->FindFronts(ctx, end));
-  RMQ_SOMETIMES("store: a log file expires", reason == Reason::kExpired);
-  Announce(end, reason, fronts);
+  RMQ_SOMETIMES("store: a log file expires", !is_forced);
+  RMQ_SOMETIMES("store: a follower drops a file that its master has dropped",
+                reason == Deletion::kGoneAtMaster);
+  Announce(end, is_forced, fronts);
   // In one step for everybody: no reader finds a queue that begins before the log.
   RMQ_ASSERT(end <= state_.positions.synced());  // RETAIN-1
   RMQ_ASSERT(end <= state_.positions.readable());
@@ -153,20 +192,18 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
   RMQ_ASSERT(state_.queues->log_begin() == state_.log->min_offset());
   state_.damage.Keep(end, state_.positions.written());
   full_since_.erase(end + -state_.log->file_size());
-  ++(reason == Reason::kForced ? state_.counters.forced_file_count
-                               : state_.counters.expired_file_count);
+  ++(is_forced ? state_.counters.forced_file_count : state_.counters.expired_file_count);
   RMQ_LOG_EVENT(state_.runtime.log(), kInfo, "store", "store.log-file-removed",
                 "{} of the log removed, {} ({})", state_.log->Place(end + -state_.log->file_size()),
-                reason == Reason::kForced ? "although not expired" : "expired",
-                state_.disk.ToString());
+                WordsFor(reason), state_.disk.ToString());
   RMQ_TRY(state_.log->RemoveExpired(ctx));
   return true;
 }
 
 // RETAIN-7.
-void Retention::Announce(CommitLogOffset log_begin, Reason reason,
+void Retention::Announce(CommitLogOffset log_begin, bool is_forced,
                          const std::vector<ConsumeQueueStore::Front>& fronts) {
-  Expiry expiry{.log_begin = log_begin, .forced = reason == Reason::kForced, .queues = {}};
+  Expiry expiry{.log_begin = log_begin, .forced = is_forced, .queues = {}};
   for (const ConsumeQueueStore::Front& front : fronts) {
     const QueueOffset old_min = state_.floors.MinOf(*front.queue);
     if (front.queue->removed || front.min <= old_min) continue;
@@ -201,7 +238,9 @@ Result<void> Retention::CleanDerived(Context& ctx) {
       Result<void> removed = state_.queues->RemoveExpired(ctx, queue);
       if (!removed.has_value() && failure.has_value()) failure = std::move(removed);
     }
-    RMQ_TRY(ctx.SleepFor(state_.retention.pause_between_queues));
+    // The pauses of many queues would hold up the deletion of the next log file.
+    RMQ_TRY(state_.disk.Plan().is_short ? ctx.Yield()
+                                        : ctx.SleepFor(state_.retention.pause_between_queues));
   }
   if (state_.index != nullptr) {
     RMQ_TRY(const auto locked, checkpointer_.Lock(ctx));

@@ -1,5 +1,5 @@
-// Retention removes the oldest messages of a store: those older than fileReservedTime in the hours
-// of deleteWhen or when the disk is fuller than it should be, and any when it is nearly full.
+// Retention removes the oldest messages of a store when the policy for space says so. It tells the
+// policy how old the oldest file is, and what pins it.
 //
 //   log file ─► minimum offsets ─► checkpoint ─► queue files, index files
 //
@@ -20,6 +20,7 @@
 
 #include "base/result.h"
 #include "base/unique_function.h"
+#include "store/message_reader.h"
 #include "store/message_store.h"
 #include "store/store_state.h"
 #include "store/write/appender.h"
@@ -31,10 +32,11 @@ class Retention {
  public:
   // All of them outlive it. `expiring` is told what is about to go. The store is open when it runs.
   Retention(StoreState& state, Appender& appender, Checkpointer& checkpointer,
-            UniqueFunction<void(const Expiry&)> expiring)
+            MessageReader& reader, UniqueFunction<void(const Expiry&)> expiring)
       : state_(state),
         appender_(appender),
         checkpointer_(checkpointer),
+        reader_(reader),
         expiring_(std::move(expiring)) {}
 
   // Until `ctx` is cancelled, or the store fails.
@@ -44,19 +46,17 @@ class Retention {
   void DeleteExpired();
 
  private:
-  enum class Reason : uint8_t { kNone, kExpired, kForced };
-
+  Result<void> AwaitLook(Context& ctx);
   void Look(Context& ctx);
   Result<void> Clean(Context& ctx);
   Result<void> CleanLog(Context& ctx);
   Result<void> CleanDerived(Context& ctx);
-  bool HasRemovable() const;
-  Result<Reason> ReasonToRemove(Context& ctx);
-  bool IsNeeded() const;
+  Result<SpacePlan> JudgeOldest(Context& ctx);
+  Pin FindPin(Context& ctx);
   bool IsTime() const;
-  Result<bool> RemoveOldest(Context& ctx, Reason reason);
+  Result<bool> RemoveOldest(Context& ctx, Deletion reason);
   Result<bool> IsPromised(Context& ctx, CommitLogOffset end);
-  void Announce(CommitLogOffset log_begin, Reason reason,
+  void Announce(CommitLogOffset log_begin, bool is_forced,
                 const std::vector<ConsumeQueueStore::Front>& fronts);
 
   void NoteAges(Tick now);
@@ -65,6 +65,7 @@ class Retention {
   StoreState& state_;
   Appender& appender_;
   Checkpointer& checkpointer_;
+  MessageReader& reader_;
   UniqueFunction<void(const Expiry&)> expiring_;
   bool by_hand_ = false;  // DeleteExpired was called
   bool looked_ = false;

@@ -11,10 +11,10 @@
 #include "sim/sim_file_system.h"
 #include "sim/sim_test.h"
 #include "store/files/checkpoint.h"
-#include "store/files/disk_use.h"
 #include "store/log/log_damage.h"
 #include "store/queue/consume_queue_store.h"
 #include "store/replicated_log.h"
+#include "store/space/disk_use.h"
 #include "store/store_for_test.h"
 
 namespace rmq::store {
@@ -1395,32 +1395,67 @@ class ClockOfShanghai final : public runtime::Clock {
   runtime::Clock& utc_;
 };
 
-class TwoDisks final : public runtime::FileSystem {
+// The files are on the simulated disk, but the root seems to be on another one.
+class FullRoot final : public runtime::FileSystem {
  public:
-  Result<std::unique_ptr<runtime::Directory>> OpenDirectory(Context&, std::string_view,
-                                                            bool) override {
-    return Fail(ErrorCode::kNotFound);
+  explicit FullRoot(runtime::FileSystem& files) : files_(files) {}
+  Result<std::unique_ptr<runtime::Directory>> OpenDirectory(Context& ctx, std::string_view path,
+                                                            bool create) override {
+    return files_.OpenDirectory(ctx, path, create);
   }
-  Result<runtime::DiskSpace> Space(Context&, std::string_view path) override {
-    return runtime::DiskSpace{.total_bytes = 100, .available_bytes = path == "log" ? log : root};
+  Result<runtime::DiskSpace> Space(Context& ctx, std::string_view path) override {
+    if (path != "store") return files_.Space(ctx, path);
+    return runtime::DiskSpace{.total_bytes = 100, .available_bytes = 5};
   }
-  uint64_t log = 0;
-  uint64_t root = 0;
+
+ private:
+  runtime::FileSystem& files_;
 };
 
+// RETAIN-13.
 SIM_TEST(DiskUse, IsThatOfTheFullerDisk) {
-  TwoDisks disks;
+  FullRoot disks(sim.runtime().files());
   OtherWorld world(sim.runtime());
   world.other_files = &disks;
-  RetentionOptions options;
-  DiskUse use(world, options);
-  use.Watch("log", "root");
-  for (const bool log_is_fuller : {false, true}) {
-    disks.log = log_is_fuller ? 20 : 90;
-    disks.root = log_is_fuller ? 90 : 20;
-    ASSERT_TRUE(use.Measure(ctx).has_value());
-    EXPECT_EQ(use.used_percent(), 80);
-  }
+  auto store = OpenStore(ctx, world);
+  EXPECT_THAT(store->Put(ctx, TestMessage("T", 0, "x")).error().message(),
+              HasSubstr("store: 95 % of the disk are used"));
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// SPACE-10. A service without work pins the end of the log, which is soon an old file.
+SIM_TEST(DiskUse, NamesNoPinThatWasFoundForAnEarlierFile) {
+  auto store = OpenStore(ctx, sim.runtime());
+  store->KeepWhatIsNeeded([&] { return Pin{store->MaxCommitLogOffset(), Pin::Holder::kTimer}; });
+  Fill(ctx, *store, 0, 10);
+  RetentionOptions options = Never();
+  options.reserved = {};
+  options.interval = hours(1);
+  store->SetRetention(options);
+  store->DeleteExpired();
+  ASSERT_TRUE(ctx.SleepFor(seconds(5)).has_value());
+  ASSERT_GT(store->Stats().expired_file_count, 0);
+  Fill(ctx, *store, 10, 40);
+  EXPECT_THAT(store->log().disk().Report().oldest_file, HasSubstr("is kept for fileReservedTime"));
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// SPACE-9.
+SIM_TEST(DiskUse, ADiskOfTwoFilesIsRefusedUnlessItHasRecords) {
+  StoreOptions options = SmallStore();
+  options.commit_log_file_size = 1 << 20;
+  sim.disk().SetCapacity(2 << 20);
+  EXPECT_THAT(MessageStore::Open(ctx, sim.runtime(), options).error().message(),
+              HasSubstr("give a new store mappedFileSizeCommitLog=131072"));
+
+  sim.disk().SetCapacity(3 << 20);
+  auto store = OpenStore(ctx, sim.runtime(), options);
+  store->Put(ctx, TestMessage("T", 0, "kept")).value();
+  ASSERT_TRUE(store->Close(ctx).has_value());
+  sim.disk().SetCapacity(2 << 20);
+  store = OpenStore(ctx, sim.runtime(), options);
+  EXPECT_THAT(BodiesOf(ctx, *store, "T", 0), ElementsAre("kept"));
+  EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
 // A log of terabytes has thousands of files; a process has 1,024 descriptors, sometimes.

@@ -20,7 +20,6 @@
 #include "runtime/runtime.h"
 #include "store/files/checkpoint.h"
 #include "store/files/checksum_files.h"
-#include "store/files/disk_use.h"
 #include "store/floors.h"
 #include "store/index/index_service.h"
 #include "store/log/commit_log.h"
@@ -30,6 +29,7 @@
 #include "store/message_store.h"
 #include "store/queue/consume_queue_store.h"
 #include "store/queue/topic_deletions.h"
+#include "store/space/disk_use.h"
 #include "store/store_options.h"
 
 namespace rmq::store {
@@ -49,11 +49,13 @@ struct StoreState {
   StoreOptions options;        // some may change: StoreOptions::TakeLimits
   RetentionOptions retention;  // as it is now
   DiskUse disk;
-  std::function<CommitLogOffset()> oldest_needed;  // may be empty
-  MessageStore::TopicGuard topic_guard;            // may be empty
+  std::function<Pin()> oldest_needed;    // may be empty
+  MessageStore::TopicGuard topic_guard;  // may be empty
   // HA-6: deleted at this replica since the last checkpoint. They take no message before the next.
   std::set<std::string, std::less<>> newly_deleted_topics;
   runtime::Condition retention_wanted;  // the disk should be looked at now
+  bool next_file_is_due = false;        // Retention is to make room for it without a pause.
+  runtime::Condition log_cleaned;       // Retention has removed a file, or has found that it can't.
 
   std::unique_ptr<runtime::Directory> directory;  // of the store
   std::unique_ptr<CommitLog> log;

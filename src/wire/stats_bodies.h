@@ -197,6 +197,7 @@ struct MissingReplica {
   std::string addr;  // for clients; empty: not known
   int64_t away_millis = 0;
   int64_t broker_id = 0;
+  std::optional<bool> disk_full;  // It runs, but has no space for copies.
   std::optional<bool> learner;
   std::string replica_id;
   bool operator==(const MissingReplica&) const = default;
@@ -206,6 +207,7 @@ struct MissingReplica {
     v.Field("addr", addr);
     v.Field("awayMillis", away_millis);
     v.Field("brokerId", broker_id);
+    v.Field("diskFull", disk_full);
     v.Field("learner", learner);
     v.Field("replicaId", replica_id);
   }

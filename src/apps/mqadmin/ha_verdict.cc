@@ -14,6 +14,12 @@ namespace {
 
 std::string DescribeMissingReplica(const wire::MissingReplica& replica,
                                    const std::optional<std::string>& mode) {
+  if (replica.disk_full.value_or(false)) {
+    return fmt::format(
+        "the replica {}{}{} copies nothing, because its disk is full. Its own haStatus says what "
+        "to do",
+        replica.replica_id, replica.addr.empty() ? "" : " at ", replica.addr);
+  }
   std::string_view how = "(dLegerPeers, cleanBrokerMetadata or retiredReplicaIds)";
   if (mode == "DLEDGER") {
     how = "from dLegerPeers at the leader";

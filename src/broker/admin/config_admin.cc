@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/version.h"
+#include "store/replicated_log.h"
 #include "wire/admin_headers.h"
 #include "wire/data_version.h"
 #include "wire/mq_version.h"
@@ -104,6 +105,13 @@ void DescribeRetention(const DroppedMessages& dropped, const store::StoreStats& 
   t["unreadMessagesForciblyDeleted"] = fmt::to_string(dropped.count(DropReason::kDeletedUnread));
 }
 
+// Not Apache's (SPACE-10).
+void DescribeSpace(const store::SpaceReport& report, std::map<std::string, std::string>& t) {
+  t["diskFullInSeconds"] = fmt::to_string(report.time_until_short.value_or(seconds(-1)).count());
+  t["diskOldestFile"] = report.oldest_file;
+  if (!report.advice.empty()) t["diskAdvice"] = report.advice;
+}
+
 }  // namespace
 
 Result<wire::KVTable> ConfigAdmin::RuntimeInfo(Context& ctx) {
@@ -122,6 +130,7 @@ Result<wire::KVTable> ConfigAdmin::RuntimeInfo(Context& ctx) {
   t["earliestMessageTimeStamp"] = fmt::to_string(earliest.has_value() ? earliest->ms : -1);
   DescribeStore(stats, t);
   DescribeRetention(stats_.dropped, stats, t);
+  DescribeSpace(store_.log().disk().Report(), t);
   DescribeQueues(self_.config, settings_.schema(), t);
   stats_.broker.Describe(stats, ctx.Now(), t);
   replication_.Describe(t);
@@ -136,6 +145,7 @@ std::map<std::string, std::string> ConfigAdmin::StoreStatus() {
       {"brokerVersionDesc", wire::MqVersionName(wire::kOurVersion)}};
   DescribeStore(stats, t);
   DescribeRetention(stats_.dropped, stats, t);
+  DescribeSpace(store_.log().disk().Report(), t);
   return t;
 }
 

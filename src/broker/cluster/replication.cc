@@ -538,8 +538,7 @@ std::vector<int64_t> Replication::OtherBrokerIds() const {
 
 // HA-72.
 std::string Replication::WhyWaiting() const {
-  const store::DiskUse& disk = node_.log.disk();
-  if (disk.is_relieved() || disk.full()) return disk.Trouble();
+  if (std::string trouble = node_.log.disk().Trouble(); !trouble.empty()) return trouble;
   if (node_.source.has_value()) return {};
   if (!node_.leads) {
     return node_.last_warning().empty() ? "it looks for the other members" : node_.last_warning();

@@ -63,10 +63,12 @@ class Replication final : private ha::Host {
   bool follows_master() const { return node_.source.has_value(); }
   // Whether this slave knows of a promotion, and has not compared its log with the new master's.
   bool LogMayDiverge() const;
-  CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }
+  store::Pin OldestNeeded() const { return node_.OldestNeeded(); }
 
   // The clients' address of the master that this replica follows. Empty: none, or Apache's.
-  std::string master_address() const { return node_.master ? node_.master->address : ""; }
+  std::string master_address() const {
+    return node_.master ? node_.master->address : node_.master_without_copying;
+  }
   // When this broker last lost its master, or stepped down. Empty: neither has happened yet.
   std::optional<Tick> master_lost_at() const { return node_.master_lost_at; }
   int64_t term() const { return node_.state.term; }

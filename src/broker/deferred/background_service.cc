@@ -62,9 +62,12 @@ Result<void> BackgroundServices::SaveProgress(Context& ctx) {
   return {};
 }
 
-CommitLogOffset BackgroundServices::OldestNeeded() const {
-  CommitLogOffset oldest{loaded_ ? INT64_MAX : 0};
-  for (const auto& [topic, service] : services_) oldest = std::min(oldest, service->OldestNeeded());
+store::Pin BackgroundServices::OldestNeeded() const {
+  if (!loaded_) return {.from = {}, .holder = store::Pin::Holder::kStart};
+  store::Pin oldest;
+  for (const auto& [topic, service] : services_) {
+    oldest = store::Older(oldest, {.from = service->OldestNeeded(), .holder = service->holder()});
+  }
   return oldest;
 }
 

@@ -35,6 +35,8 @@ class BackgroundService {
 
   // The oldest record that the service still needs; beyond the log if there is none.
   [[nodiscard]] virtual CommitLogOffset OldestNeeded() const = 0;
+  // What that record is to an operator.
+  [[nodiscard]] virtual store::Pin::Holder holder() const = 0;
   // Adds rows to brokerStatus. Also called at a replica, where nothing is loaded.
   virtual void Describe(std::map<std::string, std::string>& table) const = 0;
   // Adds metrics. Reads the store until `reading` ends at the latest.
@@ -58,7 +60,7 @@ class BackgroundServices {
   Result<void> SaveProgress(Context& ctx);
 
   // All of the log, until the services are loaded.
-  [[nodiscard]] CommitLogOffset OldestNeeded() const;
+  [[nodiscard]] store::Pin OldestNeeded() const;
   void Describe(std::map<std::string, std::string>& table) const;
   Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
 

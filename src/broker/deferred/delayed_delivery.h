@@ -40,6 +40,7 @@ class DelayedDelivery final : public BackgroundService {
   void Arrived(const store::MessageArrival& arrival) override;
   Result<void> SaveProgress(Context& ctx) override;
   CommitLogOffset OldestNeeded() const override;
+  store::Pin::Holder holder() const override { return store::Pin::Holder::kDelay; }
   void Describe(std::map<std::string, std::string>& table) const override;
 
   wire::DelayOffsetSerializeWrapper Progress() const;  // GET_ALL_DELAY_OFFSET, 45

@@ -41,6 +41,7 @@ class TimedDelivery final : public BackgroundService {
   void Arrived(const store::MessageArrival& /*arrival*/) override { arrived_.NotifyAll(); }
   void Finish(Context& ctx) override;
   CommitLogOffset OldestNeeded() const override;
+  store::Pin::Holder holder() const override { return store::Pin::Holder::kTimer; }
   void Describe(std::map<std::string, std::string>& table) const override;
   Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page) override;
 

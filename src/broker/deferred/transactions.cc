@@ -656,6 +656,7 @@ Result<void> Transactions::WriteMark(Context& ctx) {
     named.push_back(half);
   }
   mark.body = Bytes::Copy(body);
+  mark.is_delivery = true;
   RMQ_TRY(const store::PutResult put, intake_.Put(ctx, std::move(mark)));
   for (const int64_t half : named) unmarked_.erase(half);
   marks_.push_back({.offset = put.queue_offset, .last_half = named.back()});

@@ -66,6 +66,7 @@ class Transactions final : public BackgroundService {
   void Arrived(const store::MessageArrival& arrival) override;
   void Finish(Context& ctx) override;
   CommitLogOffset OldestNeeded() const override;
+  store::Pin::Holder holder() const override { return store::Pin::Holder::kTransaction; }
   void Describe(std::map<std::string, std::string>& table) const override;
   // Open ones whose topic can't be read before `reading` ends count for the topic "".
   Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page) override;

@@ -88,7 +88,7 @@ Result<Bytes> Transactions::Reopen(Context& ctx, const wire::StoredMessage& give
   RMQ_TRY(store::MessageToStore half, Revealed(given_up, self_.store_host));
   half.topic = wire::kTransHalfTopic;
   half.queue_id = 0;
-  half.prepared_transaction_offset = {};
+  Unlink(half);
   reopening_ = true;
   RMQ_TRY(const store::PutResult put, PutThen(ctx, std::move(half), [this](bool) {
             reopening_ = false;

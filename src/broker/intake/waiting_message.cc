@@ -48,7 +48,13 @@ Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpo
   message.topic = topic;
   message.queue_id = queue_id;
   message.prepared_transaction_offset = waiting.physical_offset;
+  message.is_delivery = true;
   return message;
+}
+
+void Unlink(store::MessageToStore& revealed) {
+  revealed.prepared_transaction_offset = {};
+  revealed.is_delivery = false;
 }
 
 std::string_view RealTopicOf(const wire::StoredMessage& waiting) {

@@ -33,6 +33,8 @@ store::MessageToStore UnlinkedCopy(const wire::StoredMessage& original, Endpoint
 // copy names the place of the original in prepared_transaction_offset: EarlierCopies knows it by
 // that. kCorruption if `waiting` does not name a topic and a queue.
 Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpoint store_host);
+// Makes a result of Revealed a new message, which does not end the wait of its original.
+void Unlink(store::MessageToStore& revealed);
 
 // Empty if `waiting` names none.
 std::string_view RealTopicOf(const wire::StoredMessage& waiting);

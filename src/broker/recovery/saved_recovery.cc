@@ -248,7 +248,7 @@ Result<store::MessageToStore> SavedRecovery::CopyOf(const wire::StoredMessage& r
           HoldsWaitingMessages(record.topic)
               ? Revealed(record, self.store_host)
               : Result<store::MessageToStore>(UnlinkedCopy(record, self.store_host)));
-  copy.prepared_transaction_offset = {};  // That offset is one of another log.
+  Unlink(copy);  // The original lies in another log.
   RMQ_TRY(wire::ValidateTopic(copy.topic));
   if (const wire::TopicConfig* topic = parts().metadata.topics().Find(copy.topic)) {
     FitIntoQueues(copy, *topic);

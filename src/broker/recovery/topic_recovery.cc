@@ -191,7 +191,7 @@ Result<bool> TopicRecovery::CopySomeParked(Context& ctx, RecoveryProgress& progr
       progress.next = parked.physical_offset.value + parked.total_size;
       Result<store::MessageToStore> copy = Revealed(parked, parts().self.store_host);
       if (!copy.has_value() || copy->topic != entry().topic) continue;
-      copy->prepared_transaction_offset = {};
+      Unlink(*copy);
       FitIntoQueues(*copy, topic);
       copies.push_back(
           {.source = {parked.physical_offset, parked.queue_offset}, .message = *std::move(copy)});

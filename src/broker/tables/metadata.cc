@@ -318,9 +318,11 @@ void Metadata::SaveWhenTopicsChange(Context& ctx) {
   }
 }
 
-CommitLogOffset Metadata::OldestNeeded() const {
+store::Pin Metadata::OldestNeeded() const {
   const bool saved = !log_.has_unapplied_records() && log_.applied_offset() <= checkpoint_;
-  return std::min(saved ? CommitLogOffset{INT64_MAX} : checkpoint_, recoveries_.OldestNeeded());
+  using enum store::Pin::Holder;
+  return store::Older(saved ? store::Pin{} : store::Pin{.from = checkpoint_, .holder = kTables},
+                      {.from = recoveries_.OldestNeeded(), .holder = kRecovery});
 }
 
 // --- replicas ---

@@ -73,7 +73,7 @@ class Metadata {
   // To be called when flushConsumerOffsetInterval has changed.
   void IntervalChanged() { save_wanted_.NotifyAll(); }
   // Neither a start nor a running recovery needs a record in front of this.
-  [[nodiscard]] CommitLogOffset OldestNeeded() const;
+  [[nodiscard]] store::Pin OldestNeeded() const;
 
   // As ha::Host describes them.
   Bytes TakeSnapshot(Context& ctx) const;

@@ -70,6 +70,7 @@ export default {
   "The disk of {0} is full: it refuses messages.": "{0} 的磁盘已满，拒绝接收消息。",
   "The disk of {0} is {1} % full: messages may be deleted before their time.":
     "{0} 的磁盘已用 {1} %：消息可能被提前删除。",
+  "Their disks are full. Their own pages say what to do.": "它们的磁盘已满。处理办法见各自的页面。",
   "Free disk space, or lower fileReservedTime.": "释放空间，或调小 fileReservedTime。",
   "Parts of the commit log of {0} can't be read.": "{0} 的部分日志无法读取。",
   "The broker logs which byte ranges are corrupt. Replace the disk.":

@@ -61,6 +61,10 @@ class CommitLog {
   // size, and its name durable (STORE-5). kNoSpace leaves nothing behind.
   Result<void> PrepareFile(Context& ctx, CommitLogOffset at);
   bool HasFile(CommitLogOffset at) const { return at >= begin_ && at < end_of_files(); }
+  // The size of all files, with those that have expired and are not removed yet.
+  int64_t bytes_on_disk() const { return end_of_files() - found_begin_; }
+  // No file is made or cut off while the result lives.
+  auto LockFiles(Context& ctx) { return making_.Lock(ctx); }
 
   // Writes the slices one after the other. REQUIRES: they fit in the file of `at`, which exists.
   Result<void> Write(Context& ctx, CommitLogOffset at, std::span<const Slice> slices);

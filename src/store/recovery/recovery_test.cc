@@ -1034,7 +1034,9 @@ SIM_TEST(Recovery, OpensAStoreOnADiskWithoutRoomForAWholeFile) {
   auto opened = MessageStore::Open(ctx, sim.runtime(), options);
   ASSERT_TRUE(opened.has_value()) << opened.error().ToString();
   store = *std::move(opened);
-  EXPECT_TRUE(store->Put(ctx, TestMessage("T", 0, "new")).has_value());
+  MessageToStore delivery = TestMessage("T", 0, "new");
+  delivery.is_delivery = true;  // The disk is too full for a send.
+  EXPECT_TRUE(store->Put(ctx, delivery).has_value());
   EXPECT_THAT(BodiesOf(ctx, *store, "T", 0), ElementsAre("kept", "new"));
   ASSERT_TRUE(store->Close(ctx).has_value());
   EXPECT_EQ(sim.disk().ReadFile(kFirstFile)->size(), 1U << 20);
@@ -1083,6 +1085,9 @@ SIM_TEST(Recovery, CutsTheLogBeforeItNeedsSpace) {
   const int64_t next = std::stoll(newest.substr(newest.size() - 20)) + 4096;
   sim.disk().WriteFile(fmt::format("store/commitlog/{:020}", next), std::string(4096, '\0'));
   sim.disk().SetQuota(sim.disk().used_bytes());
+  auto store = OpenStore(ctx, sim.runtime());
+  EXPECT_TRUE(store->Close(ctx).has_value());
+  sim.disk().SetQuota(UINT64_MAX);
   ExpectWhole(ctx, sim);
 }
 

@@ -227,7 +227,7 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheOffsetForATime) {
 }
 
 void ExpireLogBefore(Context& ctx, MessageStore& store, CommitLogOffset begin) {
-  store.KeepWhatIsNeeded([begin] { return begin; });
+  store.KeepWhatIsNeeded([begin] { return Pin{.from = begin}; });
   store.SetRetention({.reserved = hours(0), .interval = seconds(1)});
   store.DeleteExpired();
   ctx.SleepFor(seconds(5)).value();

@@ -66,6 +66,14 @@ bool ClaimsToBeABatch(const wire::MessageToStore& message) {
          wire::PropertiesView(message.properties).Find(wire::kPropertyInnerNum).has_value();
 }
 
+LogRoom::Kind RoomOf(const PutView& put) {
+  return put.is_delivery ? &SpacePlan::room_for_deliveries : &SpacePlan::room_for_sends;
+}
+
+int64_t RoomFor(const PutView& put, const SpacePlan& plan) {
+  return put.is_metadata ? kUnlimitedRoom : plan.*RoomOf(put);
+}
+
 Error NoMaster() {
   return {ErrorCode::kUnavailable, "this broker is no master now"};
 }
@@ -164,7 +172,7 @@ bool Appender::Accept(PutView& put, const TopicVerdict& topic) const {
 // STORE-105. The puts that are next to each other and share their fate stay together.
 void Appender::Submit(PendingPuts pending) {
   const auto fate_of = [](const PutView& put, bool is_accepted) {
-    return std::tuple(is_accepted, put.wait_store_ok, put.is_metadata);
+    return std::tuple(is_accepted, put.wait_store_ok, put.is_delivery, put.is_metadata);
   };
   const auto pass_on = [this](PendingPuts alike, bool is_accepted) {
     is_accepted ? Enqueue(std::move(alike)) : AnswerLater(std::move(alike));
@@ -254,9 +262,10 @@ const Appender::PutRequest* Appender::OldestWaitingMessage() const {
 // Their senders give up soon, and send them again elsewhere (STORE-99).
 void Appender::RefuseLate() {
   if (writing_since_.has_value()) {
+    const Tick since = state_.executor.Now() + (-longest_wait_);
     const bool refused =
         FailWaitingMessages({ErrorCode::kResourceExhausted, "a write to the log hangs"},
-                            state_.executor.Now() + (-longest_wait_));
+                            [&](const PutRequest& request) { return request.since <= since; });
     RMQ_SOMETIMES("store: messages have waited too long for a write", refused);
   }
   WatchWaiting();
@@ -278,10 +287,8 @@ void Appender::AppendLoop(Context& ctx) {
       FailWaiting(*state_.failure);
       continue;
     }
-    if (const Result<void> space = CheckSpace(ctx); !space.has_value()) {
-      if (FailWaitingMessages(space.error(), kNever)) ++state_.counters.put_failed_count;
-      if (!HasWaiting()) continue;
-    }
+    const SpacePlan plan = RefuseWhatHasNoRoom(ctx);
+    if (!HasWaiting() || LacksRoom(*NextWaiting(), plan)) continue;
     if (const Result<void> prepared = PrepareBatch(ctx); !prepared.has_value()) {
       ++state_.counters.put_failed_count;
       FailWaiting(prepared.error());
@@ -289,7 +296,8 @@ void Appender::AppendLoop(Context& ctx) {
     }
     if (held_) continue;          // Somebody has come meanwhile who must not meet new messages.
     if (!HasWaiting()) continue;  // All were refused as late: no sync would release an empty batch.
-    static_cast<void>(Append(ctx, Form()));
+    if (LacksRoom(*NextWaiting(), plan)) continue;
+    static_cast<void>(Append(ctx, Form(plan)));
     // A disk that answers at once must not keep everybody else from running.
     if (!ctx.Yield().has_value()) return;
   }
@@ -342,24 +350,30 @@ Error Appender::Explained(Context& ctx, Error error) {
 
 // Each client is told; who reads the log is told once.
 void Appender::NoteRefusing(const Error& error) {
-  state_.disk.NoteFailedAppend(error);
   if (std::exchange(refusing_, true)) return;
   RMQ_LOG_EVENT(state_.runtime.log(), kError, "store", "store.append-failed",
                 "messages can't be stored: {}", error.ToString());
 }
 
-// RETAIN-6: whether the disk has room for messages. Metadata records need no more than their bytes.
-Result<void> Appender::CheckSpace(Context& ctx) {
-  // DLEDGER-18: this leader is about to hand over.
-  if (writing() == Writing::kWithQuorum && state_.disk.full() && state_.disk.is_relieved() &&
-      state_.disk.majority_has_headroom()) {
-    return {};
-  }
+bool Appender::LacksRoom(const PutRequest& request, const SpacePlan& plan) {
+  const PutView& put = request.pending.puts().front();
+  return put.result->size_bytes > RoomFor(put, plan);
+}
+
+// SPACE-3, SPACE-4. Returns the plan for the next batch. REQUIRES: a put waits.
+SpacePlan Appender::RefuseWhatHasNoRoom(Context& ctx) {
+  SpacePlan plan = state_.disk.Plan();
+  if (!LacksRoom(*NextWaiting(), plan)) return plan;
+  const PutView& put = NextWaiting()->pending.puts().front();
   writing_since_ = ctx.Now();
-  const Result<void> writable = state_.disk.CheckWritable(ctx);
+  plan = room_.Await(ctx, RoomOf(put), put.result->size_bytes);
   writing_since_.reset();
-  if (!writable.has_value()) NoteRefusing(writable.error());
-  return writable;
+  if (!HasWaiting() || !LacksRoom(*NextWaiting(), plan)) return plan;
+  const Error refusal = state_.disk.RefusalError();
+  if (plan.refusal != Refusal::kFollowersAreFull) NoteRefusing(refusal);
+  ++state_.counters.put_failed_count;
+  FailWaitingMessages(refusal, [&](const PutRequest& request) { return LacksRoom(request, plan); });
+  return plan;
 }
 
 Result<void> Appender::PrepareBatch(Context& ctx) {
@@ -369,6 +383,7 @@ Result<void> Appender::PrepareBatch(Context& ctx) {
   if (prepared.has_value()) return {};
   RMQ_REACHED("store: there is no place for the next batch");
   if (state_.log->sync_failed()) FailStore(prepared.error());
+  state_.disk.NoteFailedAppend(prepared.error());
   NoteRefusing(prepared.error());
   return prepared;
 }
@@ -386,11 +401,12 @@ Result<void> Appender::Append(Context& ctx, Batch batch) {
   writing_since_.reset();
   if (written.has_value()) {
     if (batch.record_count() > batch.metadata_count) {
-      refusing_ = false;
+      refusing_ = refusing_ && state_.disk.Plan().refuses();
       state_.disk.NoteAppend();
     }
     Written(std::move(batch));
   } else {
+    state_.disk.NoteFailedAppend(written.error());
     NoteRefusing(written.error());
     RMQ_REACHED("store: the offsets of a failed batch are taken back");
     TakeBack(batch, written.error());
@@ -416,19 +432,24 @@ Appender::Batch Appender::NewBatch() const {
   return batch;
 }
 
-Appender::Batch Appender::Form() {
+Appender::Batch Appender::Form(const SpacePlan& plan) {
   RMQ_ASSERT(writing() != Writing::kRefused);
   Batch batch = NewBatch();
   batch.entries.reserve(std::min(pending_count(), kUsualBatch));
   batch.keys.keys.reserve(std::min(pending_count(), kUsualBatch));
   const CommitLogOffset limit = batch.begin + static_cast<int64_t>(state_.options.max_write_bytes);
   const CommitLogOffset file_end = batch.begin + state_.log->SpaceLeft(batch.begin);
-  const auto fits = [&](const PutView& put) {
+  int64_t room = 0;
+  const auto may_add = [&](const PutView& put) {
     return state_.hot.end() < limit &&
-           state_.hot.end() + (put.result->size_bytes + kBlankBytes) <= file_end;
+           state_.hot.end() - batch.begin + put.result->size_bytes <= room;
+  };
+  const auto fits = [&](const PutView& put) {
+    return may_add(put) && state_.hot.end() + (put.result->size_bytes + kBlankBytes) <= file_end;
   };
   while (PutRequest* request = NextWaiting()) {
     const std::span<PutView> puts = request->pending.puts();
+    room = RoomFor(puts.front(), plan);
     size_t count = 0;
     while (count < puts.size() && fits(puts[count]))
       Encode(puts[count++], request->log_format, batch);
@@ -438,7 +459,7 @@ Appender::Batch Appender::Form() {
     }
     if (count == puts.size()) continue;
     RMQ_SOMETIMES("store: a run is written in two batches", count > 0);
-    if (state_.hot.end() < limit) EndFile();
+    if (may_add(puts[count])) EndFile();
     break;
   }
   return batch;
@@ -622,6 +643,7 @@ void Appender::Written(Batch batch) {
   state_.counters.put_count += batch.record_count() - batch.metadata_count;
   state_.counters.put_bytes +=
       static_cast<uint64_t>(batch.end - batch.begin - batch.metadata_bytes);
+  room_.LogHasGrown();
   MakeNextFileAhead();
   batch.needs_sync |= sync_is_required_;
   if (batch.needs_sync) {
@@ -642,7 +664,7 @@ void Appender::MakeNextFileAhead() {
   const int64_t left = state_.log->SpaceLeft(state_.positions.written());
   const CommitLogOffset next = state_.positions.written() + left;
   if (next == ahead_tried_ || left > state_.log->file_size() / 4 || state_.log->HasFile(next) ||
-      !state_.log->HasFile(state_.positions.written())) {
+      !state_.log->HasFile(state_.positions.written()) || !state_.disk.Plan().may_make_next_file) {
     return;
   }
   ahead_tried_ = next;
@@ -714,6 +736,7 @@ void Appender::IntervalsChanged() {
 // --- replicas ---
 
 void Appender::SetWriting(Writing writing, nanoseconds replica_timeout) {
+  state_.disk.NoteMaster(writing != Writing::kRefused);
   commits_.SetWriting(writing, replica_timeout);
   if (writing == Writing::kRefused) FailWaiting(NoMaster());
 }
@@ -769,7 +792,14 @@ bool Appender::AddEntriesOfCopy(const wire::StoredMessage& message, Batch& batch
 Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, bool ends_file) {
   RMQ_ASSERT(writing() == Writing::kRefused && !appending_);
   const auto is_metadata = [](const Copy& copy) { return copy.message.topic == kMetadataTopic; };
-  if (!std::ranges::all_of(copies, is_metadata)) RMQ_TRY(CheckSpace(ctx));
+  if (!std::ranges::all_of(copies, is_metadata)) {
+    const wire::StoredMessage& last = copies.back().message;
+    const int64_t size = last.physical_offset - state_.positions.written() + last.total_size;
+    if (room_.Await(ctx, &SpacePlan::room_for_copies, size).room_for_copies < size) {
+      NoteRefusing(state_.disk.RefusalError());
+      return Fail(state_.disk.RefusalError());
+    }
+  }
   RMQ_TRY(PrepareBatch(ctx));
   RMQ_TRY(state_.CheckUsable());
   Batch batch = NewBatch();
@@ -802,13 +832,13 @@ void Appender::FailWaiting(const Error& error) {
   }
 }
 
-// Those that came until `since`. Metadata records stay: a later message may need their topic.
-bool Appender::FailWaitingMessages(const Error& error, Tick since) {
+// Metadata records stay: a later message may need their topic.
+bool Appender::FailWaitingMessages(const Error& error,
+                                   const std::function<bool(const PutRequest&)>& fails) {
   std::vector<PutRequest> kept;
   std::vector<PendingPuts> failed;
   while (PutRequest* request = NextWaiting()) {
-    if (request->since > since) break;
-    if (request->is_metadata()) {
+    if (request->is_metadata() || !fails(*request)) {
       kept.push_back(std::move(*request));
       ++next_taken_;
     } else {

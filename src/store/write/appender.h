@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <vector>
 
+#include <functional>
 #include "base/result.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
@@ -26,6 +27,7 @@
 #include "store/write/append_pacer.h"
 #include "store/write/commit_queue.h"
 #include "store/write/light_properties.h"
+#include "store/write/log_room.h"
 
 namespace rmq::store {
 
@@ -103,7 +105,7 @@ class Appender {
   using Entry = Batch::Entry;
   using Answer = Batch::Answer;
 
-  // Accepted puts that agree in wait_store_ok and is_metadata.
+  // Accepted puts that agree in wait_store_ok, is_delivery and is_metadata.
   struct PutRequest {
     PendingPuts pending;
     Tick since;
@@ -137,12 +139,13 @@ class Appender {
   Result<void> PrepareTail(Context& ctx);
   Error Explained(Context& ctx, Error error);
   Result<void> PrepareBatch(Context& ctx);
-  Result<void> CheckSpace(Context& ctx);
-  bool FailWaitingMessages(const Error& error, Tick since);
+  static bool LacksRoom(const PutRequest& request, const SpacePlan& plan);
+  SpacePlan RefuseWhatHasNoRoom(Context& ctx);
+  bool FailWaitingMessages(const Error& error, const std::function<bool(const PutRequest&)>& fails);
   const PutRequest* OldestWaitingMessage() const;
   Result<void> Append(Context& ctx, Batch batch);
   Batch NewBatch() const;
-  Batch Form();
+  Batch Form(const SpacePlan& plan);
   void Encode(PutView& put, int32_t log_format, Batch& batch);
   void EncodeOne(wire::MessageToStore& encoded, const wire::MessageDigest* digest,
                  const ConsumeQueueStore::QueueRef& queue, Batch& batch);
@@ -164,6 +167,7 @@ class Appender {
 
   StoreState& state_;
   CommitQueue commits_;
+  LogRoom room_{state_};
   UniqueFunction<void(const Error&)> withdrawn_;
   FlushMode mode_;
   bool sync_is_required_ = false;  // ReplicatedLog::RequireSync

@@ -122,7 +122,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   last_ = checkpoint;
   state_.newly_deleted_topics.clear();  // A deletion holds the lock.
   // Last, and not on a full disk: the queues need the space more.
-  if (!clean_exit && !state_.disk.above_forced()) state_.queues->SealChecksums(ctx);
+  if (!clean_exit && !state_.disk.Plan().is_short) state_.queues->SealChecksums(ctx);
   return {};
 }
 
