@@ -412,6 +412,7 @@ void FaultPlan::StrikeDisk(Context& ctx, const Event& event) {
     disk.SetFaults(faults);
     return Count("uneven disk", machine, event.lasts);
   }
+  if (event.kind == Kind::kFillDisk && event.place / 640 % 2 == 1) return FillDisks(ctx, event);
   if (event.kind == Kind::kDamageDisk) {
     const std::string damage = cluster_.DamageDisk(node, event.place);
     if (damage.empty()) return;
@@ -433,6 +434,30 @@ void FaultPlan::StrikeDisk(Context& ctx, const Event& event) {
     cluster_.RepairDisk(node, /*kills=*/event.variant % 2 == 0);
   }
   cluster_.StartBroker(node);  // It may have ended, or have refused to start.
+}
+
+// SWARM-94. All disks of a replica group become so small that the workload fills them. Each has
+// room for up to two more log files, so its members reach their limits at different times.
+void FaultPlan::FillDisks(Context& ctx, const Event& event) {
+  constexpr uint64_t kRefusedPercent = 90;
+  const nanoseconds lasts = std::min<nanoseconds>(4 * event.lasts, ctx.deadline() - ctx.Now());
+  const std::vector<int> nodes = cluster_.NodesOf(cluster_.BrokerOf(event.node));
+  for (const int node : nodes) {
+    sim::Machine& machine = cluster_.broker_machine(node);
+    const uint64_t draw = MixBits(event.place + (event.variant % 2 == 0 ? 0 : node));
+    const uint64_t used = machine.disk().used_bytes();
+    const uint64_t room =
+        draw % 4 * static_cast<uint64_t>(cluster_.LogOf(node).file_size()) * 2 / 3;
+    cluster_.BreakDisk(node);
+    machine.NoteFault(sim_.Now() + lasts);
+    machine.disk().SetCapacity(room == 0 ? used : (used + room) * 100 / kRefusedPercent);
+    Count("small disk", machine, lasts);
+  }
+  if (!ctx.SleepFor(lasts).has_value()) return;
+  for (const int node : nodes) {
+    cluster_.RepairDisk(node, /*kills=*/false);
+    cluster_.StartBroker(node);  // It may have ended, or have refused to start.
+  }
 }
 
 // Returns the name of the fault.

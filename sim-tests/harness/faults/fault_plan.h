@@ -90,6 +90,7 @@ class FaultPlan {
   void StrikeGroup(Context& ctx, const Event& event);
   void Isolate(Context& ctx, const char* name, sim::Machine& machine, nanoseconds lasts);
 
+  void FillDisks(Context& ctx, const Event& event);
   const char* BreakDisk(const Event& event, uint64_t nth_operation);
   void EndHang(int node, bool by_power_cut);
   void EndAll();
