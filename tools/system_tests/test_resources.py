@@ -1,27 +1,21 @@
-"""A broker whose memory or disk runs out serves on.
+"""A broker whose memory runs out serves on.
 
   stopped_consumers   1,000 consumers ask for 4 MB each and read nothing
   large_sends         500 producers are in the middle of a send of 4 MB each
-  full_disk           a DLedger leader's disk fills while Apache's Java client sends and consumes.
-                      It mounts a tmpfs in a namespace of that broker, and runs only when named
 """
 
 import contextlib
 import json
-import os
 import resource
 import socket
-import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
 from lib import broker_requests, servers
 from lib.groups import SMALL_FILES, Group, Member, wait_for
-from lib.loads import apache_load
 
 GET_BROKER_RUNTIME_INFO = 28
 BUDGET_MIB = 256
@@ -124,41 +118,3 @@ def test_large_sends_keep_a_follower_that_forwards_them_within_its_budget(group:
     leader = group.master(replicas=2)
     follower = next(member for member in members if member is not leader)
     check_large_sends(follower, leader, producers=150)
-
-
-@pytest.mark.named
-def test_full_disk_of_the_leader_loses_nothing(group: Group, binaries: Path) -> None:
-    small = group.members[0]
-    small.store.mkdir()
-    script = small.directory / "on-a-small-disk"
-    script.write_text("#!/usr/bin/env -S unshare --map-root-user --mount sh\n"
-                      f"mount -t tmpfs -o size=512m small '{small.store}' &&\n"
-                      f"exec '{small.program}' \"$@\"\n")
-    script.chmod(0o755)
-    small.program = script
-    group.start_dledger({**SMALL_FILES, "preferredLeaderId": small.name})
-    wait_for("the preferred leader", lambda: small.leads(replicas=2))
-    group.master(replicas=2)
-    unread = [f"{number:08}" * 10_000 for number in range(300)]
-    for body in unread:
-        broker_requests.send(small.address, "unread", 0, body)
-
-    filler = Path(f"/proc/{small.process.pid}/root{small.store}/filler")
-    with apache_load(group, "java55") as (producer, _):
-        with filler.open("wb") as file:
-            space = os.statvfs(filler)
-            os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_bsize - (64 << 10))
-        acked_at = [time.monotonic()]
-        while acked_at[-1] - acked_at[0] < 45:  # Retention looks four times.
-            producer.await_acks()
-            acked_at.append(time.monotonic())
-        assert group.master(replicas=1) is not small
-        status = subprocess.run([binaries / "mqadmin", "haStatus", "-b", small.address],
-                                capture_output=True, text=True, check=False)
-        assert status.returncode == 1 and "its disk" in status.stderr, status
-        filler.unlink()
-        wait_for("the preferred leader again", lambda: small.leads(replicas=2))
-        producer.await_acks()
-    assert broker_requests.messages(small.address, "unread", 0) == unread
-    rest = max(b - a for a, b in zip(acked_at, acked_at[1:], strict=False))
-    print(f"Java's producer rested {rest:.2f} s at most")

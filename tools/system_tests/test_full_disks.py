@@ -1,0 +1,165 @@
+"""Brokers on small or full disks go on, or come back by the manual's steps.
+
+Each broker gets a tmpfs in a mount namespace of its own, so these cases run only when named.
+"""
+
+import os
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+
+from lib import broker_requests
+from lib.groups import SMALL_FILES, Group, Member, others, wait_for
+from lib.loads import apache_load
+
+pytestmark = pytest.mark.named
+
+FILE_MIB = 8
+BODY = "x" * 50_000
+WATCHFUL = {**SMALL_FILES, "cleanResourceInterval": 1000}
+KEEPING = {**WATCHFUL, "cleanFileForciblyEnable": "false"}
+
+
+def give_disk(member: Member, mib: int) -> None:
+    member.store.mkdir()
+    script = member.directory / "on-a-small-disk"
+    script.write_text("#!/usr/bin/env -S unshare --map-root-user --mount sh\n"
+                      f"mount -t tmpfs -o size={mib}m small '{member.store}' &&\n"
+                      f"exec '{member.program}' \"$@\"\n")
+    script.chmod(0o755)
+    member.program = script
+
+
+def fill_disk(member: Member, leaving: int = 0) -> Path:
+    """Returns the file that takes the space."""
+    filler = Path(f"/proc/{member.process.pid}/root{member.store}/filler")
+    with filler.open("wb") as file:
+        space = os.statvfs(filler)
+        os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_bsize - leaving)
+    return filler
+
+
+def start(group: Group, mode: str, mib: int, keys: dict) -> tuple[Member, list[Member]]:
+    """Returns the master and all members."""
+    members = group.members[:{"alone": 1, "slave": 2, "controller": 2, "dledger": 3}[mode]]
+    for member in members:
+        give_disk(member, mib)
+    if mode == "dledger":
+        group.start_dledger(keys)
+    elif mode == "controller":
+        return group.controlled_master(group.start_controller_pair(keys)), members
+    else:
+        group.start_as(0, "ASYNC_MASTER" if mode == "alone" else "SYNC_MASTER", keys)
+        if mode == "slave":
+            group.start_as(1, "SLAVE", keys)
+    return group.master(replicas=len(members) - 1), members
+
+
+def takes(member: Member, body: str) -> bool:
+    try:
+        broker_requests.send(member.address, "orders", 0, body)
+    except broker_requests.Refused:
+        return False
+    return True
+
+
+def elections(members: list[Member]) -> int:
+    return sum(member.output().count("this member leads term") for member in members)
+
+
+def ha_status(binaries: Path, member: Member) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([binaries / "mqadmin", "haStatus", "-b", member.address],
+                          capture_output=True, text=True, check=False)
+
+
+def test_a_disk_of_two_files_is_refused_with_the_setting_that_helps(group: Group) -> None:
+    give_disk(group.members[0], 2 * FILE_MIB)
+    broker = group.start_as(0, "ASYNC_MASTER", SMALL_FILES)
+    assert broker.process.wait(30) != 0
+    assert "mappedFileSizeCommitLog=1048576" in broker.output()
+
+
+@pytest.mark.parametrize("files", range(3, 9))
+@pytest.mark.parametrize("mode", ["alone", "slave", "controller"])
+def test_a_small_disk_takes_twice_its_size(group: Group, mode: str, files: int) -> None:
+    master, members = start(group, mode, files * FILE_MIB, SMALL_FILES)
+    elected = elections(members)
+    for _ in range((2 * files * FILE_MIB << 20) // len(BODY) + 1):
+        broker_requests.send(master.address, "orders", 0, BODY)
+    assert elections(members) == elected
+    wait_for("all replicas", lambda: master.leads(replicas=len(members) - 1))
+
+
+@pytest.mark.parametrize("mode", ["alone", "slave", "controller", "dledger"])
+def test_all_disks_full_deliver_timers_and_serve_again(group: Group, binaries: Path,
+                                                       mode: str) -> None:
+    master, members = start(group, mode, 64, KEEPING)
+    timers = [f"timer {number}" for number in range(20)]
+    broker_requests.set_topic(master.address, "timed", 1)
+    for body in timers:
+        broker_requests.send(master.address, "timed", 0, body, TIMER_DELAY_SEC=25)
+    sent = 0
+    while takes(master, BODY):
+        sent += 1
+    elected = elections(members)
+    fillers = [fill_disk(member) for member in members]
+
+    wait_for("the timer's name", lambda: "topic timed" in master.facts()["diskOldestFile"])
+    status = ha_status(binaries, master)
+    assert status.returncode == 1 and "held by a timed message" in status.stderr, status
+    assert "held by a timed message" in master.output()
+    wait_for("the timers", lambda: broker_requests.messages(master.address, "timed", 0) == timers)
+    assert broker_requests.messages(master.address, "orders", 0) == [BODY] * sent
+    assert not takes(master, BODY)
+
+    for filler in fillers:
+        filler.unlink()
+    master.update("fileReservedTime", 0)
+    wait_for("a send", lambda: takes(master, BODY))
+    wait_for("all replicas", lambda: master.leads(replicas=len(members) - 1))
+    assert elections(members) == elected
+
+
+def test_a_full_slave_forwards_and_returns_when_its_master_deletes(group: Group,
+                                                                   binaries: Path) -> None:
+    master, members = start(group, "controller", 256, WATCHFUL)
+    (slave,) = others(members, master)
+    for _ in range(2000):
+        broker_requests.send(master.address, "orders", 0, BODY)
+    fill_disk(slave, leaving=16 << 20)
+    wait_for("the slave to stop copying", lambda: takes(master, BODY) and not master.leads(1))
+    wait_for("its name", lambda: "its disk is full" in ha_status(binaries, master).stderr)
+    for _ in range(1000):
+        broker_requests.send(slave.address, "orders", 0, "forwarded")
+
+    fill_disk(master, leaving=30 << 20)
+    wait_for("both copies", lambda: takes(master, "small") and master.leads(replicas=1))
+
+
+def test_full_disk_of_the_leader_loses_nothing(group: Group, binaries: Path) -> None:
+    small = group.members[0]
+    give_disk(small, 512)
+    group.start_dledger({**SMALL_FILES, "preferredLeaderId": small.name})
+    wait_for("the preferred leader", lambda: small.leads(replicas=2))
+    group.master(replicas=2)
+    unread = [f"{number:08}" * 10_000 for number in range(300)]
+    for body in unread:
+        broker_requests.send(small.address, "unread", 0, body)
+
+    with apache_load(group, "java55") as (producer, _):
+        filler = fill_disk(small, leaving=64 << 10)
+        acked_at = [time.monotonic()]
+        while acked_at[-1] - acked_at[0] < 45:  # Retention looks four times.
+            producer.await_acks()
+            acked_at.append(time.monotonic())
+        assert group.master(replicas=1) is not small
+        status = ha_status(binaries, small)
+        assert status.returncode == 1 and "its disk" in status.stderr, status
+        filler.unlink()
+        wait_for("the preferred leader again", lambda: small.leads(replicas=2))
+        producer.await_acks()
+    assert broker_requests.messages(small.address, "unread", 0) == unread
+    rest = max(b - a for a, b in zip(acked_at, acked_at[1:], strict=False))
+    print(f"Java's producer rested {rest:.2f} s at most")
