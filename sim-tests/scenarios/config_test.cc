@@ -61,6 +61,9 @@ void AddTexts(const ConfigKey& key, HotKey& hot) {
   } else if (key.name == "sendRateLimits") {
     hot.legal = {"", "User:*=1", "Topic:other=1; topic:* = 2147483647"};
     hot.illegal = {"5", "Topic:a", "Topic:a=0", "Topic:a*=1", "Group:a=1"};
+  } else if (key.name == "sendByteRateLimits" || key.name == "storedByteLimits") {
+    hot.legal = {"", "User:*=1", "Topic:other=1K; topic:* = 20 GiB"};
+    hot.illegal = {"5", "Topic:a", "Topic:a=0", "Topic:a=1X", "Group:a=1"};
   } else if (key.name == "pullRateLimits") {
     hot.legal = {"", "User:*=1", "Group:other=1; topic:* = 2147483647"};
     hot.illegal = {"5", "Group:a", "Group:a=0", "Cluster:a=1"};

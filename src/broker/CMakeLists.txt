@@ -150,6 +150,11 @@ rmq_library(NAME broker
     tables/lite_subscriptions.cc
     tables/message_floors.cc
     admin/memory_use.cc
+    admin/usage_report.cc
+    guard/request_limits.cc
+    intake/usage_recorder.cc
+    tables/byte_counts.cc
+    tables/stored_bytes.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
@@ -190,6 +195,8 @@ rmq_test(NAME broker_recovery_test SRCS broker_for_test.cc recovery/recovery_tes
 rmq_test(NAME broker_memory_test SRCS broker_for_test.cc memory_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME guard_test SRCS broker_for_test.cc guard/guard_test.cc request_run_test.cc
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+rmq_test(NAME byte_limits_test SRCS broker_for_test.cc guard/byte_limits_test.cc tables/byte_counts_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_test.cc
   config/acl_files_test.cc config/attributes_test.cc

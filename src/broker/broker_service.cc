@@ -8,6 +8,7 @@
 #include "broker/admin/resource_use.h"
 #include "broker/guard/proving_handler.h"
 #include "metrics/requests.h"
+#include "wire/disk_usage.h"
 #include "wire/inspection.h"
 #include "wire/mq_version.h"
 #include "wire/name_rules.h"
@@ -31,7 +32,9 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       // same name begins anew, and may be further than they are by then.
       catalog_(self, core.metadata, core.guard, changes_, peers, [this] { pull_.ReleaseAll(); }),
       filter_servers_(self, core.metadata.topics(), core.clients, core.rewinder),
-      intake_(self, *core.store, core.metadata.topics(), core.stats.traffic),
+      intake_(self, *core.store, core.metadata.topics(), core.stats.traffic,
+              core.metadata.stored_bytes()),
+      usage_(self.config, core.metadata),
       delays_(self, *core.store, intake_, core.metadata.topics(), core.stats.dropped),
       timed_(self, *core.store, intake_, core.metadata.topics(), core.stats),
       transactions_(self, *core.store, intake_, core.metadata.offsets(),
@@ -39,9 +42,10 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       background_(self.runtime, *core.store, {&delays_, &timed_, &transactions_}),
       deduplicator_(self, *core.store, intake_, core.metadata,
                     {.delays = delays_, .timed = timed_, .transactions = transactions_}),
-      send_(self, intake_, deduplicator_, core.metadata, changes_, core.stats, dispatcher_),
-      retries_(self, *core.store, intake_, core.metadata, core.rewinder, core.stats),
-      replies_(self, intake_, core.metadata.topics(), core.clients, peers),
+      send_(self, intake_, deduplicator_, core.metadata, changes_, core.stats, core.guard,
+            dispatcher_),
+      retries_(self, *core.store, intake_, core.metadata, core.rewinder, core.stats, core.guard),
+      replies_(self, intake_, core.metadata.topics(), core.clients, peers, core.guard),
       group_copier_(self, core.metadata, peers),
       group_starts_(self, *core.store, core.metadata, peers),
       positions_(self.runtime.clock(), *core.store, core.clients, core.metadata.log(),
@@ -77,6 +81,7 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       proxy_reports_(self.runtime.executor().Now()),
       measures_(self, *core.store, core.metadata, core.stats.traffic),
       lag_(self, *core.store, core.metadata, core.stats.traffic),
+      usage_report_(self.config, core.metadata, usage_),
       stored_changes_(self, *core.store, core.change_journal),
       dispatcher_(self.runtime, self.requests, RequestsOfRole(),
                   {.who = "broker",
@@ -100,6 +105,7 @@ Deliveries BrokerService::Progress() const {
 Result<void> BrokerService::LoadAsMaster(Context& ctx) {
   // If that fails, readers skip the hidden messages one by one until the store has caught up.
   static_cast<void>(core_.store->SettleFloors(ctx));
+  usage_.Load(ctx);
   RMQ_TRY(background_.Load(ctx));
   deduplicator_.Load(ctx);
   return {};
@@ -141,6 +147,7 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   executor.Spawn(gate, "record grace periods", [this](Context& ctx) {
     core_.metadata.grace_periods().Run(ctx, [this] { return ListGracePeriods(); });
   });
+  executor.Spawn(gate, "record stored bytes", [this](Context& ctx) { usage_.Run(ctx); });
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
   executor.Spawn(gate, "move retries", [this](Context& ctx) { retry_mover_.Run(ctx); });
   executor.Spawn(gate, "topic retention", [this](Context& ctx) { retention_.Run(ctx); });
@@ -530,6 +537,7 @@ Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
   Context reading = ctx.WithTimeout(seconds(4));
   if (wanted.stats) measures_.MeasureTables(page);
   if (wanted.store) measures_.MeasureStore(reading, page);
+  if (wanted.store && self_.role.master()) usage_report_.Measure(reading, page);
   if (wanted.connections) RMQ_TRY(measures_.MeasureClients(ctx, page));
   if (wanted.messages) RMQ_TRY(measures_.MeasureMessages(ctx, page));
   if (wanted.stats) {
@@ -565,6 +573,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   if (request.command().ext_fields.Find(wire::kProxyReportField)) return TakeProxyReport(request);
   const auto inspected = request.command().ext_fields.Find(wire::kInspectField);
   if (inspected == wire::kInspectStore) return store_admin_.InspectStore(ctx, request);
+  if (inspected == wire::kInspectDiskUsage) return usage_report_.Inspect(ctx, request);
   if (inspected == wire::kInspectTransactions) return transactions_.Inspect(request);
   if (inspected == wire::kInspectPlacement) return drain_.InspectPlacement(request);
   if (inspected == wire::kInspectDrain) return drain_.InspectDrain(ctx, request);

@@ -15,6 +15,7 @@
 #include "broker/admin/stored_changes.h"
 #include "broker/admin/surveyor.h"
 #include "broker/admin/topic_admin.h"
+#include "broker/admin/usage_report.h"
 #include "broker/admin/user_admin.h"
 #include "broker/broker_core.h"
 #include "broker/cluster/group_copier.h"
@@ -54,10 +55,11 @@ class BrokerService {
   // False at a replica, and while the broker stops.
   [[nodiscard]] bool takes_runs() const { return is_master() && !leaving_; }
   // REQUIRES: takes_runs().
-  void HandleRun(const ConnectionPtr& connection, wire::SendRun run) {
-    send_.HandleSends(connection, std::move(run));
+  void HandleRun(const ConnectionPtr& connection, wire::SendRun run, Guard::Senders senders) {
+    send_.HandleSends(connection, std::move(run), std::move(senders));
   }
-  void HandleRun(const ConnectionPtr& connection, wire::AckRun run) {
+  void HandleRun(const ConnectionPtr& connection, wire::AckRun run,
+                 const Guard::Senders& /*senders*/) {
     acks_.HandleAcks(connection, std::move(run));
   }
   void ConnectionClosed(remoting::Connection& connection);
@@ -78,6 +80,7 @@ class BrokerService {
   // Spawns the background services and the other fibers of a master. REQUIRES: they are loaded.
   void StartMasterWork(runtime::Gate& gate);
   Deliveries Progress() const;
+  UsageRecorder& usage() { return usage_; }
   Catalog& catalog() { return catalog_; }
   FilterServers& filter_servers() { return filter_servers_; }
 
@@ -122,6 +125,7 @@ class BrokerService {
   Catalog catalog_;
   FilterServers filter_servers_;
   MessageIntake intake_;
+  UsageRecorder usage_;
 
   DelayedDelivery delays_;
   TimedDelivery timed_;
@@ -165,6 +169,7 @@ class BrokerService {
   ProxyReports proxy_reports_;
   Measures measures_;
   LagMeter lag_;
+  UsageReport usage_report_;
   StoredChanges stored_changes_;
 
   std::set<wire::RequestCode> for_master_;  // filled while `dispatcher_` is made

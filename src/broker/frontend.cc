@@ -158,8 +158,8 @@ void Frontend::HandleRun(const ConnectionPtr& connection, wire::AnyRun run) {
 template <typename View>
 void Frontend::HandleRunOf(const ConnectionPtr& connection, wire::RequestRun<View> run) {
   if (serving_ && service_->takes_runs()) {
-    core_.guard.Admit(*connection, run);
-    service_->HandleRun(connection, std::move(run));
+    Guard::Senders senders = core_.guard.Admit(*connection, run);
+    service_->HandleRun(connection, std::move(run), std::move(senders));
     return;
   }
   // They are forwarded, held or refused one by one. One that waits keeps only its own frame.

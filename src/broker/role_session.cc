@@ -98,7 +98,9 @@ void RoleSession::StartBackground(runtime::Gate& background) {
 void RoleSession::HandOverOffsets(Context& ctx) {
   if (!self_.role.master() || core_.store->failure().has_value()) return;
   Context timed = ctx.WithTimeout(kHandOverTimeout);
+  const bool has_usage = service_.usage().RecordLast();  // USAGE-4
   if (!core_.metadata.FlushOffsets(timed).has_value()) return;
+  if (has_usage && !core_.metadata.log().AwaitProposed(timed).has_value()) return;
   core_.replication->AwaitSlaves(timed, core_.metadata.log().applied_offset());
 }
 

@@ -1,6 +1,7 @@
-// The keys of a broker that decide about durability and deletion. A slave that becomes the master
-// acts on its own values, so the members of a replica group share them. Tools know the keys from
-// here, because brokers of earlier releases can't tell them. Rules: spec/ha/shared-settings.md.
+// The keys of a broker that decide about durability, deletion and limits. A slave that becomes the
+// master acts on its own values, so the members of a replica group share them. Tools know the keys
+// from here, because brokers of earlier releases can't tell them. Rules:
+// spec/ha/shared-settings.md.
 #pragma once
 
 #include <array>
@@ -11,7 +12,8 @@ namespace rmq::wire {
 inline constexpr auto kSharedBrokerKeys = std::to_array<std::string_view>(
     {"cleanFileForciblyEnable", "deleteWhen", "diskMaxUsedSpaceRatio",
      "diskSpaceCleanForciblyRatio", "enableAutoInSyncReplicas", "fileReservedTime", "flushDiskType",
-     "inSyncReplicas", "minInSyncReplicas", "minLiteTTl"});
+     "inSyncReplicas", "minInSyncReplicas", "minLiteTTl", "pullRateLimits", "sendByteRateLimits",
+     "sendRateLimits", "storedByteLimits"});
 
 // The start of the last remark with which a replica responds to an update of such keys.
 inline constexpr std::string_view kOnlyThisMemberRemark =

@@ -3,14 +3,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <array>
-#include <charconv>
 #include <span>
 
-#include "base/text.h"
-#include "base/trim.h"
 #include "config/access_keys.h"
+#include "config/limit_lists.h"
 #include "config/missing_file.h"
 #include "runtime/file_path.h"
 
@@ -92,41 +89,12 @@ Result<void> ChooseInnerUser(runtime::Runtime& runtime, const AccessSurroundings
   return {};
 }
 
-std::string FaultOfSendRateLimits(std::string_view list) {
-  const Result<RatesByName> rates = ParseRateLimits(list);
-  if (!rates.has_value()) return rates.error().message();
-  const auto is_of_group = [](const auto& rate) { return rate.first.starts_with("Group:"); };
-  return std::ranges::any_of(*rates, is_of_group)
-             ? "a consumer group (Group:) can be limited only in pullRateLimits"
-             : "";
+template <const config::LimitKind& kKind>
+Result<config::Limits> ParseLimitsOf(std::string_view list) {
+  return config::ParseLimits(kKind, list);
 }
 
 }  // namespace
-
-Result<RatesByName> ParseRateLimits(std::string_view list) {
-  constexpr std::array<std::string_view, 3> kTypes = {"User", "Topic", "Group"};
-  RatesByName rates;
-  while (!list.empty()) {
-    const std::string_view part = Trim(TakePart(list, ",;"), " \t");
-    if (part.empty()) continue;
-    std::string_view rest = part;
-    const std::string_view type = Trim(TakePart(rest, ':'), " \t");
-    const std::string_view name = Trim(TakePart(rest, '='), " \t");
-    const std::string_view digits = Trim(rest, " \t");
-    const auto* const known = std::ranges::find_if(
-        kTypes, [&](std::string_view each) { return SameIgnoringCase(each, type); });
-    int32_t rate = 0;
-    const char* const end = digits.data() + digits.size();
-    if (std::from_chars(digits.data(), end, rate).ptr != end || rate < 1 || name.empty() ||
-        (name != "*" && name.contains('*')) || known == kTypes.end()) {
-      return Fail(
-          ErrorCode::kInvalidArgument,
-          fmt::format("'{}' is not like Topic:orders=1000, User:alice=200 or User:*=200", part));
-    }
-    rates[fmt::format("{}:{}", *known, name)] = rate;
-  }
-  return rates;
-}
 
 void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
   constexpr auto kAtStart = config::ConfigEffect::kAtStart;
@@ -146,11 +114,19 @@ void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
   schema.Add("sendRateLimits", config.send_rate_limits, config::ConfigEffect::kLive,
              "The most send requests per second for individual users or topics. Further ones get "
              "SYSTEM_BUSY. docs/security.md has the format.",
-             {.fault = FaultOfSendRateLimits});
+             {.fault = FaultOfList<ParseLimitsOf<config::kSendRateLimits>>});
+  schema.Add("sendByteRateLimits", config.send_byte_rate_limits, config::ConfigEffect::kLive,
+             "The most bytes of messages per second for individual users or topics. Further sends "
+             "get SYSTEM_BUSY. docs/security.md has the format.",
+             {.fault = FaultOfList<ParseLimitsOf<config::kSendByteRateLimits>>});
+  schema.Add("storedByteLimits", config.stored_byte_limits, config::ConfigEffect::kLive,
+             "The most bytes that individual users or topics may have stored within the retention "
+             "time. Further sends get SYSTEM_BUSY. docs/security.md has the format.",
+             {.fault = FaultOfList<ParseLimitsOf<config::kStoredByteLimits>>});
   schema.Add("pullRateLimits", config.pull_rate_limits, config::ConfigEffect::kLive,
              "The most pulls and pops per second for individual users, topics or consumer groups. "
              "Further ones are refused. docs/security.md has the format.",
-             {.fault = FaultOfList<ParseRateLimits>});
+             {.fault = FaultOfList<ParseLimitsOf<config::kPullRateLimits>>});
   schema.Add("aclEnable", config.acl_enable, kAtStart,
              "Reads users and permissions from plain_acl.yml and conf/acl (ACL 1.0), and turns on "
              "authentication and authorization.",
@@ -164,7 +140,8 @@ void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
       {"The path of plain_acl.yml.", "", "in $ROCKETMQ_HOME/conf, else beside the broker's file"},
       {.is_path = true, .locked = true});
   schema.MarkCritical({"haAdmittedAddresses", "aclEnable", "migrateAuthFromV1Enabled",
-                       "plainAclPath", "sendRateLimits", "pullRateLimits"});
+                       "plainAclPath", "sendRateLimits", "sendByteRateLimits", "storedByteLimits",
+                       "pullRateLimits"});
   for (const ProviderKey& key : kProviderKeys) {
     schema.AddIgnored(key.name, config::ConfigType::kString, "", {.locked = true});
   }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -21,8 +20,10 @@ struct AccessConfig : access::Options {
   bool trusts_unproven_servers = false;  // ACCESS-53
 
   int32_t max_connections_per_address = INT32_MAX;
-  std::string send_rate_limits;  // ACCESS-19
-  std::string pull_rate_limits;  // ACCESS-23
+  std::string send_rate_limits;       // ACCESS-19
+  std::string pull_rate_limits;       // ACCESS-23
+  std::string send_byte_rate_limits;  // ACCESS-59
+  std::string stored_byte_limits;     // ACCESS-60
 
   // The users of ACL 1.0 (ACCESS-15).
   bool acl_enable = false;
@@ -37,12 +38,6 @@ struct AccessConfig : access::Options {
   };
   InnerUserOrigin inner_user_origin = InnerUserOrigin::kKeys;
 };
-
-// Requests a second, by "Topic:name", "User:name" or "Group:name". The name * stands for each other
-// one.
-using RatesByName = std::map<std::string, int64_t, std::less<>>;
-// Reads "Topic:orders=1000,User:*=200". kInvalidArgument names the part that is wrong.
-Result<RatesByName> ParseRateLimits(std::string_view list);
 
 void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config);
 // For a broker whose process has the NameServer too (ACCESS-37).

@@ -26,12 +26,6 @@ bool IsProbe(const wire::RemotingCommand& request) {
          (request.body.empty() || request.body.text() == "{}");
 }
 
-// A reply is stored like any other message, in the topic that it names.
-bool IsSendRequest(wire::RequestCode code) {
-  using enum wire::RequestCode;
-  return wire::IsSend(code) || code == kSendReplyMessage || code == kSendReplyMessageV2;
-}
-
 // The offset of the message that the request names; -1 if its field can't be read.
 CommitLogOffset NamedOffset(const RequestRule& rule, const wire::ExtFields& fields) {
   if (!rule.id_field.empty()) {
@@ -79,8 +73,7 @@ Guard::Guard(runtime::Runtime& runtime, const BrokerConfig& config, Metadata& ta
       store_(store),
       accounts_(runtime, config.access, tables.users()),
       log_(runtime, "broker", config.access.log_only),
-      send_rates_(config.access.send_rate_limits, "send"),
-      pull_rates_(config.access.pull_rate_limits, "pull") {
+      limits_(config.access, tables.stored_bytes()) {
   if (!config.access.inner_user.empty()) spare_key_.emplace(config.access.former_inner_secret);
   tables.users().WhenChanged([this] {
     accounts_.TableChanged();
@@ -225,6 +218,12 @@ ClientIdentity Guard::IdentityOf(const remoting::Request& request) {
   return identity;
 }
 
+std::string Guard::UserOf(const remoting::Request& request) {
+  Caller caller = CallerAt(request.connection()->peer().ip);
+  static_cast<void>(Identify(request.command(), caller));
+  return caller.user == nullptr ? "" : caller.user->record.name;
+}
+
 // --- what ---
 
 Rights Guard::RightsOf(const Caller& caller) const {
@@ -262,27 +261,14 @@ void Guard::Count(const Denial& denial, const Caller& caller, std::string_view g
                 tables_.groups().Find(group) == nullptr ? "" : group, clock_.Now());
 }
 
-// ACCESS-19, ACCESS-23.
-std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingCommand& request,
-                                                      const Caller& caller) {
-  using enum wire::RequestCode;
-  const wire::RequestCode code = request.request_code();
-  const bool is_pull = code == kPullMessage || code == kLitePullMessage;
-  const bool reads =
-      is_pull || code == kPopMessage || code == kPopLiteMessage || code == kPeekMessage;
-  RequestRates& rates = reads ? pull_rates_ : send_rates_;
-  if (rates.empty() || (!reads && !IsSendRequest(code))) return std::nullopt;
-  const RequestRule& rule = *FindRule(code);
-  const auto exceeded =
-      rates.Take({.user = caller.user == nullptr ? std::string_view() : caller.user->record.name,
-                  .topic = request.ext_fields.Find(rule.topic_field).value_or(""),
-                  .group = reads ? request.ext_fields.Find(rule.group_field).value_or("") : ""},
-                 clock_.Now());
-  if (!exceeded.has_value()) return std::nullopt;
-  Count({.remark = {}, .reason = RefusalReason::kRateLimit}, caller, ConsumingGroupOf(request));
-  return wire::MakeResponse(
-      request, is_pull ? wire::ResponseCode::kFlowControl : wire::ResponseCode::kSystemBusy,
-      "[RATE_LIMIT]" + access::Printable(*exceeded));
+std::optional<wire::RemotingCommand> Guard::CheckLimits(const wire::RemotingCommand& request,
+                                                        const Caller& caller, Rates rates) {
+  auto excess =
+      limits_.Take(request, caller.user == nullptr ? std::string_view() : caller.user->record.name,
+                   rates, clock_.Now());
+  if (!excess.has_value()) return std::nullopt;
+  Count({.remark = {}, .reason = excess->reason}, caller, ConsumingGroupOf(request));
+  return wire::MakeResponse(request, excess->code, std::move(excess->remark));
 }
 
 // ACCESS-51, ACCESS-58. A replica that forwards a request has compared it with its own address.
@@ -310,7 +296,7 @@ bool Guard::AdmitChecked(remoting::Connection& connection, const wire::RemotingC
   std::optional<wire::RemotingCommand> refusal;
   if (denial.has_value() && Refusal(request, caller, *denial).has_value())
     refusal = access::MakeDenial(request, denial->remark);
-  if (!refusal.has_value() && rates == Rates::kCharge) refusal = CheckRate(request, caller);
+  if (!refusal.has_value()) refusal = CheckLimits(request, caller, rates);
   if (!refusal.has_value()) return true;
   connection.Reply(request, *std::move(refusal));
   return false;
@@ -321,22 +307,23 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
   if (!AdmitTarget(connection, request)) return false;
   const bool is_open = !config_.access.authentication_enabled &&
                        !request.ext_fields.Find(access::kProxiedField).has_value();
-  if (is_open && send_rates_.empty() && pull_rates_.empty()) return true;
+  if (is_open && limits_.empty()) return true;
   return AdmitChecked(connection, request, rates,
                       [&](const Caller& caller) { return Authorize(request, caller); });
 }
 
 // ACCESS-45. Each request has its own signature, which covers all its fields.
 template <typename View>
-void Guard::Admit(remoting::Connection& connection, wire::RequestRun<View>& run) {
-  const bool checks_all = config_.access.authentication_enabled || !send_rates_.empty();
+Guard::Senders Guard::Admit(remoting::Connection& connection, wire::RequestRun<View>& run) {
+  const bool checks_all = config_.access.authentication_enabled || limits_.limits_sends();
   wire::RemotingCommand request;
   std::optional<Grant> last;
-  std::erase_if(run.requests(), [&](const View& view) {
-    if (!checks_all && !view.is_proxied) return false;
+  const Account* user = nullptr;
+  const auto admit = [&](const View& view) {
     wire::DecodeFrameInto(run.Share(view.frame), request).value();
-    if (!AdmitTarget(connection, request)) return true;
-    return !AdmitChecked(connection, request, Rates::kCharge, [&](const Caller& caller) {
+    if (!AdmitTarget(connection, request)) return false;
+    return AdmitChecked(connection, request, Rates::kCharge, [&](const Caller& caller) {
+      user = caller.user;
       const RequestRule& rule = *FindRule(view.code);
       Grant needed{.caller = caller, .topic = view.header.topic};
       RMQ_ASSERT(request.ext_fields.Find(rule.topic_field) == needed.topic);
@@ -350,10 +337,25 @@ void Guard::Admit(remoting::Connection& connection, wire::RequestRun<View>& run)
       if (!denial.has_value()) last = needed;
       return denial;
     });
+  };
+  Senders senders;
+  size_t admitted_count = 0;
+  std::erase_if(run.requests(), [&](const View& view) {
+    if (checks_all || view.is_proxied) {
+      user = nullptr;
+      if (!admit(view)) return true;
+      if (std::same_as<View, wire::Send> && user != nullptr) {
+        senders.resize(admitted_count);
+        senders.push_back(user->record.name);
+      }
+    }
+    ++admitted_count;
+    return false;
   });
+  return senders;
 }
-template void Guard::Admit(remoting::Connection&, wire::SendRun&);
-template void Guard::Admit(remoting::Connection&, wire::AckRun&);
+template Guard::Senders Guard::Admit(remoting::Connection&, wire::SendRun&);
+template Guard::Senders Guard::Admit(remoting::Connection&, wire::AckRun&);
 
 std::optional<wire::RemotingCommand> Guard::Reconsider(const remoting::Request& request) {
   return Reconsider(request.command(), request.connection()->peer().ip);

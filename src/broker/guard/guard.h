@@ -13,7 +13,7 @@
 #include "broker/config/broker_config.h"
 #include "broker/guard/accounts.h"
 #include "broker/guard/refusal_counts.h"
-#include "broker/guard/request_rates.h"
+#include "broker/guard/request_limits.h"
 #include "broker/guard/request_rules.h"
 #include "broker/tables/metadata.h"
 #include "remoting/dispatcher.h"
@@ -32,13 +32,16 @@ class Guard {
   // The address under which this broker registers. Set before the first request.
   void SetOwnAddress(std::string address) { own_address_ = std::move(address); }
 
-  enum class Rates : uint8_t { kCharge, kAlreadyCharged };
+  using Rates = RequestLimits::Rates;
   // False: the request is refused, and answered.
   bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
              Rates rates = Rates::kCharge);
-  // Removes the requests that are refused, and answers them. REQUIRES: they have their frames.
+  // The user of each request of a run. It ends after the last request that has one.
+  using Senders = std::vector<std::string>;
+  // Removes the requests that are refused, and answers them. Returns the senders of the sends that
+  // are left. REQUIRES: they have their frames.
   template <typename View>
-  void Admit(remoting::Connection& connection, wire::RequestRun<View>& run);
+  Senders Admit(remoting::Connection& connection, wire::RequestRun<View>& run);
   // The refusal, if an admitted request would be refused now.
   std::optional<wire::RemotingCommand> Reconsider(const remoting::Request& request);
   // CATALOG-20: the refusal, if this broker would refuse what another one has got from `source`.
@@ -54,6 +57,8 @@ class Guard {
                                                     std::vector<Bytes>& records);
   // Of an admitted request.
   ClientIdentity IdentityOf(const remoting::Request& request);
+  // The same for the name alone. It is empty without authentication.
+  std::string UserOf(const remoting::Request& request);
   // ACCESS-29: whether that producer could send to `topic` now.
   bool MayBeAskedAbout(const ClientIdentity& producer, std::string_view topic);
   // ACCESS-14.
@@ -116,8 +121,8 @@ class Guard {
   std::optional<Denial> Identify(const wire::RemotingCommand& request, Caller& caller);
   [[nodiscard]] std::optional<Denial> Authorize(const wire::RemotingCommand& request,
                                                 const Caller& caller) const;
-  std::optional<wire::RemotingCommand> CheckRate(const wire::RemotingCommand& request,
-                                                 const Caller& caller);
+  std::optional<wire::RemotingCommand> CheckLimits(const wire::RemotingCommand& request,
+                                                   const Caller& caller, Rates rates);
   std::optional<wire::RemotingCommand> CheckMessage(Context& ctx, const RequestRule& rule,
                                                     const remoting::Request& request);
   template <typename Check>
@@ -136,8 +141,7 @@ class Guard {
   Accounts accounts_;
   access::RefusalLog log_;
   RefusalCounts refusals_;
-  RequestRates send_rates_;
-  RequestRates pull_rates_;
+  RequestLimits limits_;
   // The inner user's former one. Without that, a signature takes the same time for unknown users.
   std::optional<access::SigningKey> spare_key_;
   std::function<void()> changed_;

@@ -10,8 +10,8 @@ namespace {
 // In the order of RefusalReason.
 constexpr auto kRefusalReasonNames = std::to_array<std::string_view>(
     {"unsigned", "unknown_user", "wrong_password", "former_password", "disabled", "no_permission",
-     "bad_proxy", "rate_limit"});
-static_assert(kRefusalReasonNames.size() == static_cast<size_t>(RefusalReason::kRateLimit) + 1);
+     "bad_proxy", "rate_limit", "storage_limit"});
+static_assert(kRefusalReasonNames.size() == static_cast<size_t>(RefusalReason::kStorageLimit) + 1);
 
 constexpr size_t kMostRefusalSeries = 500;
 constexpr size_t kMostRefusalStreaks = 200;
@@ -51,9 +51,8 @@ void RefusalCounts::Add(RefusalReason reason, std::string_view user, std::string
 }
 
 void RefusalCounts::Measure(metrics::Page& page) const {
-  metrics::Family& refused =
-      page.Counter("rocketmq_refused_requests_total",
-                   "Requests that access control or a rate limit has refused.");
+  metrics::Family& refused = page.Counter("rocketmq_refused_requests_total",
+                                          "Requests that access control or a limit has refused.");
   for (const auto& [series, count] : totals_) {
     refused.Add(
         count, metrics::Labels({{"reason", NameOfRefusal(series.first)}, {"user", series.second}}));

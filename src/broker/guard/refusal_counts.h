@@ -23,6 +23,7 @@ enum class RefusalReason : uint8_t {
   kNoPermission,
   kBadProxy,
   kRateLimit,
+  kStorageLimit,
 };
 
 class RefusalCounts {

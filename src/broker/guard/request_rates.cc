@@ -3,8 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
-#include <vector>
+#include <optional>
 
 #include "wire/name_rules.h"
 
@@ -12,36 +11,40 @@ namespace rmq::broker {
 
 constexpr seconds kRateBurst{1};
 
-std::optional<std::string> RequestRates::Take(const Names& names, Tick now) {
-  if (parsed_limits_ != limits_) {
-    parsed_limits_ = limits_;
-    rates_ = ParseRateLimits(limits_).value();  // as checked
-    busy_until_.clear();
-  }
+std::expected<RequestRates::Charges, std::string> RequestRates::Check(const Names& names,
+                                                                      int64_t amount, Tick now) {
+  if (limits_.Refresh()) busy_until_.clear();
+  Charges charges;
+  if (empty()) return charges;
   if (now >= next_sweep_) {
     std::erase_if(busy_until_, [&](const auto& entry) { return entry.second <= now; });
     next_sweep_ = now + kRateBurst;
   }
-  std::vector<std::pair<std::string, Tick>> charges;
   for (const auto& [type, name] :
        {std::pair("User", names.user),
         std::pair("Topic", names.topic.substr(0, wire::kMaxRetryOrDlqTopicLength)),
         std::pair("Group", names.group.substr(0, wire::kMaxGroupLength))}) {
     if (name.empty()) continue;
     std::string key = fmt::format("{}:{}", type, name);
-    auto rate = rates_.find(key);
-    if (rate == rates_.end()) rate = rates_.find(fmt::format("{}:*", type));
-    if (rate == rates_.end()) continue;
+    const std::optional<int64_t> rate = limits_.Find(key);
+    if (!rate.has_value()) continue;
     const auto known = busy_until_.find(key);
-    const Tick until = (known == busy_until_.end() ? now : std::max(known->second, now)) +
-                       nanoseconds(seconds(1)) / rate->second;
-    if (until > now + kRateBurst)
-      return fmt::format("{0} may {1} {2} times a second ({1}RateLimits)", key, verb_,
-                         rate->second);
+    const Tick from = known == busy_until_.end() ? now : std::max(known->second, now);
+    const Tick until = from + nanoseconds(seconds(amount)) / *rate;
+    // A message of more than a second's worth passes if nothing is ahead of it.
+    if (from > now && until > now + kRateBurst) {
+      const config::LimitKind& kind = limits_.kind();
+      return std::unexpected(fmt::format("{} may {} {} {} a second ({})", key,
+                                         kind.takes_groups ? "pull" : "send", *rate,
+                                         kind.counts_bytes ? "bytes" : "times", kind.setting));
+    }
     charges.emplace_back(std::move(key), until);
   }
+  return charges;
+}
+
+void RequestRates::Charge(Charges charges) {
   for (auto& [key, until] : charges) busy_until_[std::move(key)] = until;
-  return std::nullopt;
 }
 
 }  // namespace rmq::broker

@@ -1,14 +1,17 @@
-// RequestRates holds users, topics and groups to the rates of sendRateLimits (ACCESS-19) or of
-// pullRateLimits (ACCESS-23). One executor.
+// RequestRates holds users, topics and groups to the rates of one setting: sendRateLimits
+// (ACCESS-19), pullRateLimits (ACCESS-23) or sendByteRateLimits (ACCESS-59). One executor.
 #pragma once
 
+#include <cstdint>
+#include <expected>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/time.h"
-#include "broker/config/access_config.h"
+#include "config/limit_lists.h"
 
 namespace rmq::broker {
 
@@ -20,19 +23,19 @@ class RequestRates {
     std::string_view topic;
     std::string_view group;
   };
+  using Charges = std::vector<std::pair<std::string, Tick>>;
 
-  // `limits` outlives it, and may change. `verb` is "send" or "pull", and has static storage.
-  RequestRates(const std::string& limits, std::string_view verb) : limits_(limits), verb_(verb) {}
+  // `limits` outlives it, and may change.
+  RequestRates(const config::LimitKind& kind, const std::string& limits) : limits_(kind, limits) {}
 
   [[nodiscard]] bool empty() const { return limits_.empty(); }
-  // Counts a request, or else returns the limit that it exceeds.
-  std::optional<std::string> Take(const Names& names, Tick now);
+  // What a request of `amount` requests or bytes would cost, or else the limit that it exceeds.
+  std::expected<Charges, std::string> Check(const Names& names, int64_t amount, Tick now);
+  // Counts the request of the last Check.
+  void Charge(Charges charges);
 
  private:
-  const std::string& limits_;
-  const std::string_view verb_;
-  std::string parsed_limits_;
-  RatesByName rates_;
+  config::LiveLimits limits_;
   // When the requests so far would be over at their rate. A name that is absent is not ahead.
   std::map<std::string, Tick> busy_until_;
   Tick next_sweep_;

@@ -27,25 +27,41 @@ int32_t DelayLevelOf(std::string_view properties) {
   return std::max(level, 0);
 }
 
+// False: the message is not in the log.
+bool CountForTopic(StoredBytes& counts, std::string_view topic,
+                   const Result<store::PutResult>& put) {
+  if (!put.has_value() || !store::IsWritten(put->status)) return false;
+  StoredBytes::Amount amount;
+  amount.Add(*put);
+  counts.Count(ByteOwner::kTopic, topic, amount);
+  return true;
+}
+
 }  // namespace
 
 MessageIntake::MessageIntake(const LocalBroker& self, store::MessageStore& store,
-                             const Topics& topics, TrafficStats& traffic)
+                             const Topics& topics, TrafficStats& traffic, StoredBytes& stored_bytes)
     : self_(self),
       store_(store),
       topics_(topics),
       delay_levels_(wire::ParseDelayLevels(self.config.message_delay_level).value()),
-      traffic_(traffic) {}
+      traffic_(traffic),
+      stored_bytes_(stored_bytes) {}
 
 void MessageIntake::PutAsync(store::MessageToStore message, Done done) {
   Redirect(message);
   PutDueAsync(std::move(message), std::move(done));
 }
 
-Result<store::PutResult> MessageIntake::Put(Context& ctx, store::MessageToStore message) {
+Result<store::PutResult> MessageIntake::Put(Context& ctx, store::MessageToStore message,
+                                            std::string_view user) {
   Redirect(message);
   if (message.is_copy) ShrinkToFit(message.properties);
-  return store_.Put(ctx, std::move(message));
+  const std::string topic(OwningTopicOf(message.topic, message.properties));
+  const bool waits = topic != message.topic;
+  Result<store::PutResult> put = store_.Put(ctx, std::move(message));
+  if (CountForTopic(stored_bytes_, topic, put)) stored_bytes_.CountForUser(user, *put, waits);
+  return put;
 }
 
 void MessageIntake::PutDueAsync(store::MessageToStore message, Done done) {
@@ -59,7 +75,14 @@ void MessageIntake::PutDueAsync(store::MessageToStore message, Done done) {
     };
   }
   if (message.is_copy) ShrinkToFit(message.properties);
-  store_.PutAsync(std::move(message), std::move(done));
+  // The put may outlast this session, but not the tables.
+  auto count = [&counts = stored_bytes_,
+                topic = std::string(OwningTopicOf(message.topic, message.properties)),
+                told = std::move(done)](Result<store::PutResult> put) mutable {
+    CountForTopic(counts, topic, put);
+    told(std::move(put));
+  };
+  store_.PutAsync(std::move(message), std::move(count));
 }
 
 StoreLoad MessageIntake::Load() const {

@@ -18,6 +18,7 @@
 #include "broker/common/local_broker.h"
 #include "broker/intake/sent_sizes.h"
 #include "broker/stats/traffic_stats.h"
+#include "broker/tables/stored_bytes.h"
 #include "broker/tables/topics.h"
 #include "store/message_store.h"
 #include "wire/response_code.h"
@@ -54,7 +55,7 @@ class MessageIntake {
 
   // All outlive it.
   MessageIntake(const LocalBroker& self, store::MessageStore& store, const Topics& topics,
-                TrafficStats& traffic);
+                TrafficStats& traffic, StoredBytes& stored_bytes);
 
   // A send passes the checks in this order, which is that of Apache's broker. They are in
   // send_checks.cc.
@@ -72,14 +73,15 @@ class MessageIntake {
   // BROKER-100: the checks of a single message. A reply belongs to no transaction.
   Verdict CheckReply(const wire::SendHeaderView& header, const wire::TopicConfig& topic) const;
 
-  // As MessageStore::PutAsync and Put.
+  // As MessageStore::PutAsync and Put. The bytes count for the topic, and for `user` if it is set.
   void PutAsync(store::MessageToStore message, Done done);
-  Result<store::PutResult> Put(Context& ctx, store::MessageToStore message);
+  Result<store::PutResult> Put(Context& ctx, store::MessageToStore message,
+                               std::string_view user = {});
   // For a batch, or a message that has waited or has been through Redirect: it goes to its queue,
   // whatever delay it names. A message that has waited for a topic that is deleted by now is
   // parked, and `done` is told kTopicDeleted (RECOVER-8).
   void PutDueAsync(store::MessageToStore message, Done done);
-  // The same for a run of sends.
+  // The same for a run of sends. SendOutcomes counts their bytes.
   void PutAllDue(const std::shared_ptr<store::PutRun>& run, std::span<store::PutView> puts) {
     store_.PutAll(run, puts);
   }
@@ -103,6 +105,7 @@ class MessageIntake {
   const Topics& topics_;
   const std::vector<milliseconds> delay_levels_;
   TrafficStats& traffic_;
+  StoredBytes& stored_bytes_;
   TimerHook on_timer_;
 };
 

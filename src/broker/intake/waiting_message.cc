@@ -61,6 +61,16 @@ std::string_view RealTopicOf(const wire::StoredMessage& waiting) {
   return wire::PropertiesView(waiting.properties).Find(wire::kPropertyRealTopic).value_or("");
 }
 
+std::string_view OwningTopicOf(std::string_view topic, std::string_view properties) {
+  if (topic != wire::kScheduleTopic && topic != wire::kTimerTopic && topic != kParkedTopic &&
+      topic != wire::kTransHalfTopic && topic != wire::kTransCheckMaxTimeTopic) {
+    return topic;
+  }
+  const std::string_view real =
+      wire::PropertiesView(properties).Find(wire::kPropertyRealTopic).value_or("");
+  return real.empty() || real.size() > wire::kMaxRetryOrDlqTopicLength ? topic : real;
+}
+
 void ShrinkToFit(std::string& properties) {
   // The store may add a checksum.
   constexpr size_t kRoom = wire::kMaxPropertiesSize - wire::kPropertyCrcSize;

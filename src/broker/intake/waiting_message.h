@@ -39,6 +39,9 @@ void Unlink(store::MessageToStore& revealed);
 // Empty if `waiting` names none.
 std::string_view RealTopicOf(const wire::StoredMessage& waiting);
 
+// USAGE-1: the topic for which a record of `topic` counts. That is its real topic if it waits.
+std::string_view OwningTopicOf(std::string_view topic, std::string_view properties);
+
 // BROKER-106: removes properties that the broker has added for information, as many as it takes to
 // fit into a record. The producer's properties stay.
 void ShrinkToFit(std::string& properties);

@@ -134,7 +134,7 @@ Result<store::PutResult> ReplyProcessor::Store(Context& ctx, const Request& requ
   message.born_time = WallTime{reply.born_timestamp};
   message.born_host = request.connection()->peer();
   message.store_host = self_.store_host;
-  return intake_.Put(ctx, std::move(message));
+  return intake_.Put(ctx, std::move(message), guard_.UserOf(request));
 }
 
 }  // namespace rmq::broker

@@ -7,6 +7,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
+#include "broker/guard/guard.h"
 #include "broker/intake/message_intake.h"
 #include "broker/tables/client_table.h"
 #include "broker/tables/topics.h"
@@ -17,8 +18,13 @@ namespace rmq::broker {
 class ReplyProcessor {
  public:
   ReplyProcessor(const LocalBroker& self, MessageIntake& intake, Topics& topics,
-                 ClientTable& clients, Peers& peers)
-      : self_(self), intake_(intake), topics_(topics), clients_(clients), peers_(peers) {}
+                 ClientTable& clients, Peers& peers, Guard& guard)
+      : self_(self),
+        intake_(intake),
+        topics_(topics),
+        clients_(clients),
+        peers_(peers),
+        guard_(guard) {}
 
   Answer Reply(Context& ctx, Request& request);
 
@@ -35,6 +41,7 @@ class ReplyProcessor {
   Topics& topics_;
   ClientTable& clients_;
   Peers& peers_;
+  Guard& guard_;
 };
 
 }  // namespace rmq::broker

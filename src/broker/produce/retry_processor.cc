@@ -197,7 +197,7 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
     const int64_t longest = int64_t{self_.config.timer_max_delay_sec} * 1000;
     WaitForTimer(copy, WallTime{self_.now().ms + std::clamp<int64_t>(*wait, 0, longest)});
   }
-  const auto put = intake_.Put(ctx, std::move(copy));
+  const auto put = intake_.Put(ctx, std::move(copy), guard_.UserOf(request));
   RMQ_SOMETIMES("broker: what is sent back can't be stored", !put.has_value());
   if (!put.has_value()) return RefuseFor(request, put.error());
   // Without a slave the consumer would send it anew, and it would come twice.

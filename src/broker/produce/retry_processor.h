@@ -5,6 +5,7 @@
 
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
+#include "broker/guard/guard.h"
 #include "broker/intake/message_intake.h"
 #include "broker/stats/stats.h"
 #include "broker/tables/metadata.h"
@@ -21,13 +22,14 @@ void ReportDeadLetter(Stats& stats, std::string_view group, std::string_view top
 class RetryProcessor {
  public:
   RetryProcessor(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
-                 Metadata& metadata, Rewinder& rewinder, Stats& stats)
+                 Metadata& metadata, Rewinder& rewinder, Stats& stats, Guard& guard)
       : self_(self),
         store_(store),
         intake_(intake),
         metadata_(metadata),
         rewinder_(rewinder),
-        stats_(stats) {}
+        stats_(stats),
+        guard_(guard) {}
 
   Answer SendBack(Context& ctx, Request& request);
   // POP-8: stores a popped message among the dead letters of `group`.
@@ -47,6 +49,7 @@ class RetryProcessor {
   Metadata& metadata_;
   Rewinder& rewinder_;
   Stats& stats_;
+  Guard& guard_;
   int64_t next_queue_ = 0;
 };
 

@@ -45,33 +45,49 @@ wire::SendAnswers::Place PlaceOfPut(const TakenSend& taken, const store::PutResu
 // Counts stored sends, with one look-up for those in a row that share their topic or their answer.
 class StoredSendCounter {
  public:
-  StoredSendCounter(TrafficStats& traffic, remoting::RequestStats& requests, nanoseconds took)
-      : traffic_(traffic), requests_(requests), took_(took) {}
+  StoredSendCounter(TrafficStats& traffic, StoredBytes& stored_bytes,
+                    remoting::RequestStats& requests, nanoseconds took)
+      : traffic_(traffic), stored_bytes_(stored_bytes), requests_(requests), took_(took) {}
 
   void Add(const TakenSend& taken, const store::PutResult& result, ResponseCode answer) {
     const std::string_view topic = taken.send->header.topic;
-    if (topic_ == nullptr || topic != topic_name_) topic_ = &traffic_.FindOrMakeTopic(topic);
-    topic_name_ = topic;
+    if (topic_ == nullptr || topic != topic_name_) {
+      FinishTopic();
+      topic_ = &traffic_.FindOrMakeTopic(topic);
+      topic_name_ = topic;
+    }
     if (!taken.dedup.is_repeat) {
+      amount_.Add(result);
       traffic_.Stored(*topic_, taken.type,
                       {.messages = static_cast<uint64_t>(result.message_count),
                        .bytes = static_cast<uint64_t>(result.size_bytes - result.checksum_bytes)});
     }
     const RequestKind kind = KindOfSend(*taken.send, answer);
-    if (kind != kind_) Finish();
+    if (kind != kind_) FinishKind();
     kind_ = kind;
     ++count_;
   }
   void Finish() {
-    if (count_ > 0) requests_.Add(kind_, took_, std::exchange(count_, 0));
+    FinishTopic();
+    FinishKind();
   }
 
  private:
+  void FinishTopic() {
+    if (amount_.bytes > 0)
+      stored_bytes_.Count(ByteOwner::kTopic, topic_name_, std::exchange(amount_, {}));
+  }
+  void FinishKind() {
+    if (count_ > 0) requests_.Add(kind_, took_, std::exchange(count_, 0));
+  }
+
   TrafficStats& traffic_;
+  StoredBytes& stored_bytes_;
   remoting::RequestStats& requests_;
   const nanoseconds took_;
   std::string_view topic_name_;
   TrafficStats::StoredTopic* topic_ = nullptr;
+  StoredBytes::Amount amount_;  // of `topic_`
   RequestKind kind_;
   int64_t count_ = 0;
 };
@@ -123,7 +139,21 @@ wire::RemotingCommand SendOutcomes::RefusalOfUnreadable(const wire::RemotingComm
                            ResponseCode::kSystemError, fault.message());
 }
 
-void SendOutcomes::Expect(const TakenSends& run) {
+// ACCESS-60: many sends may pass the Guard before the first of them is stored.
+void SendOutcomes::AddInFlight(const TakenSends& run, std::span<const TakenSend> sends,
+                               int64_t sign) {
+  for (const TakenSend& taken : sends) {
+    const wire::Send& send = *taken.send;
+    const int64_t bytes =
+        sign * static_cast<int64_t>(send.body.size() + send.header.properties.size());
+    stored_bytes_.AddInFlight(ByteOwner::kTopic, send.header.topic, bytes);
+    stored_bytes_.AddInFlight(ByteOwner::kUser, run.SenderOf(send), bytes);
+  }
+}
+
+void SendOutcomes::Expect(TakenSends& run) {
+  run.is_in_flight = !self_.config.access.stored_byte_limits.empty();
+  if (run.is_in_flight) AddInFlight(run, run.taken, 1);
   stats_.broker.SendsBegan(run.arrived, run.puts.size());
   expected_count_ += run.puts.size();
 }
@@ -140,7 +170,8 @@ void SendOutcomes::Decided(TakenSends& run, std::span<store::PutView> puts) {
   const std::span taken =
       std::span(run.taken).subspan(static_cast<size_t>(puts.data() - run.puts.data()), puts.size());
   if (run.deduplicator != nullptr) run.deduplicator->Decided(taken, puts);
-  StoredSendCounter counter(stats_.traffic, dispatcher_.stats(),
+  if (run.is_in_flight) AddInFlight(run, taken, -1);
+  StoredSendCounter counter(stats_.traffic, stored_bytes_, dispatcher_.stats(),
                             runtime::PreciseNow(clock) - run.arrived);
   size_t usual_count = 0;
   for (size_t i = 0; i < puts.size(); ++i) {
@@ -158,6 +189,10 @@ void SendOutcomes::Decided(TakenSends& run, std::span<store::PutView> puts) {
     }
     const wire::SendAnswers::Place place = PlaceOfPut(taken[i], *result);
     counter.Add(taken[i], *result, place.code);
+    if (!run.senders.empty() && !taken[i].dedup.is_repeat) {
+      stored_bytes_.CountForUser(run.SenderOf(send), *result,
+                                 /*waits=*/puts[i].message.topic != send.header.topic);
+    }
     if (send.is_oneway) continue;
     if (taken[i].makes_topic || !wire::SendAnswers::IsUsual(send, place)) {
       ReplyOnItsOwn(run, taken[i], place);

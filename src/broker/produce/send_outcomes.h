@@ -11,8 +11,10 @@
 #include "broker/cluster/table_changes.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
+#include "broker/guard/guard.h"
 #include "broker/intake/message_intake.h"
 #include "broker/stats/stats.h"
+#include "broker/tables/stored_bytes.h"
 #include "remoting/dispatcher.h"
 #include "remoting/memory_share.h"
 #include "runtime/mutex.h"
@@ -45,12 +47,19 @@ struct TakenSends final : store::PutRun {
   TakenSends(SendOutcomes& own_outcomes, ConnectionPtr from, wire::SendRun run, Tick now);
   void Decided(std::span<store::PutView> decided) override;
   std::string& NewText() { return texts.emplace_front(); }
+  // The user of one of `sends`, or empty.
+  [[nodiscard]] std::string_view SenderOf(const wire::Send& send) const {
+    const auto index = static_cast<size_t>(&send - sends.requests().data());
+    return index < senders.size() ? senders[index] : std::string_view();
+  }
 
   SendOutcomes& outcomes;
   const ConnectionPtr connection;
   wire::SendRun sends;
+  Guard::Senders senders;
   const Tick arrived;
   std::optional<remoting::MemoryShare::Charge> charge;  // for its small sends
+  bool is_in_flight = false;             // Its undecided sends count against storedByteLimits.
   Deduplicator* deduplicator = nullptr;  // set if a send is to a topic with a dedup.window
   // These two have the same length.
   std::vector<TakenSend> taken;
@@ -66,8 +75,13 @@ class SendOutcomes {
  public:
   // As for the SendProcessor.
   SendOutcomes(const LocalBroker& self, const MessageIntake& intake, TableChanges& changes,
-               Stats& stats, remoting::Dispatcher& dispatcher)
-      : self_(self), intake_(intake), changes_(changes), stats_(stats), dispatcher_(dispatcher) {}
+               Stats& stats, StoredBytes& stored_bytes, remoting::Dispatcher& dispatcher)
+      : self_(self),
+        intake_(intake),
+        changes_(changes),
+        stats_(stats),
+        stored_bytes_(stored_bytes),
+        dispatcher_(dispatcher) {}
 
   void Refuse(const TakenSends& run, const wire::Send& send, SendRefusal refusal);
   // The answer to a request whose header has a fault.
@@ -75,7 +89,7 @@ class SendOutcomes {
                                             const Error& fault);
 
   // The puts of `run` go to the store now.
-  void Expect(const TakenSends& run);
+  void Expect(TakenSends& run);
   void Decided(TakenSends& run, std::span<store::PutView> puts);
   [[nodiscard]] size_t expected_count() const { return expected_count_; }
   // Until none is expected, at most until the deadline of `ctx`.
@@ -83,6 +97,7 @@ class SendOutcomes {
 
  private:
   const wire::SendAnswers& answers();
+  void AddInFlight(const TakenSends& run, std::span<const TakenSend> sends, int64_t sign);
   [[nodiscard]] std::optional<SendRefusal> RefusalOf(const TakenSends& run, const wire::Send& send,
                                                      const store::PutView& put) const;
   void ReplyOnItsOwn(const TakenSends& run, const TakenSend& taken,
@@ -92,6 +107,7 @@ class SendOutcomes {
   const MessageIntake& intake_;
   TableChanges& changes_;
   Stats& stats_;
+  StoredBytes& stored_bytes_;
   remoting::Dispatcher& dispatcher_;
   std::optional<wire::SendAnswers> answers_;
   size_t expected_count_ = 0;

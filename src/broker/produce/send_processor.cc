@@ -112,15 +112,18 @@ Answer SendProcessor::HandleSend(Request& request) {
     RMQ_REACHED("broker: a send can't be read");
     return outcomes_.RefusalOfUnreadable(request.command(), run.error());
   }
+  Guard::Senders senders = {guard_.UserOf(request)};
   request.Release();
-  HandleSends(request.connection(), *std::move(run));
+  HandleSends(request.connection(), *std::move(run), std::move(senders));
   return remoting::kAnswersItself;
 }
 
 // BROKER-138.
-void SendProcessor::HandleSends(const ConnectionPtr& connection, wire::SendRun sends) {
+void SendProcessor::HandleSends(const ConnectionPtr& connection, wire::SendRun sends,
+                                Guard::Senders senders) {
   const auto run = std::make_shared<TakenSends>(outcomes_, connection, std::move(sends),
                                                 self_.runtime.clock().Now());
+  run->senders = std::move(senders);
   RMQ_SOMETIMES("broker: a read brings several sends", run->sends.requests().size() > 1);
   FollowSettings();
   size_t properties_size = 0;

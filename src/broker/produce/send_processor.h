@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "broker/guard/guard.h"
 #include "broker/produce/deduplicator.h"
 #include "broker/produce/send_outcomes.h"
 #include "broker/tables/metadata.h"
@@ -16,18 +17,19 @@ class SendProcessor {
  public:
   // All outlive it. `dispatcher` has the statistics of requests, and may be constructed later.
   SendProcessor(const LocalBroker& self, MessageIntake& intake, Deduplicator& deduplicator,
-                Metadata& metadata, TableChanges& changes, Stats& stats,
+                Metadata& metadata, TableChanges& changes, Stats& stats, Guard& guard,
                 remoting::Dispatcher& dispatcher)
       : self_(self),
         intake_(intake),
         deduplicator_(deduplicator),
         metadata_(metadata),
         stats_(stats),
-        outcomes_(self, intake, changes, stats, dispatcher),
+        guard_(guard),
+        outcomes_(self, intake, changes, stats, metadata.stored_bytes(), dispatcher),
         uniq_ids_(self.runtime) {}
 
   // The Guard has admitted them.
-  void HandleSends(const ConnectionPtr& connection, wire::SendRun sends);
+  void HandleSends(const ConnectionPtr& connection, wire::SendRun sends, Guard::Senders senders);
   // A send that has come as a command is a run of one.
   Answer HandleSend(Request& request);
 
@@ -68,6 +70,7 @@ class SendProcessor {
   Deduplicator& deduplicator_;
   Metadata& metadata_;
   Stats& stats_;
+  Guard& guard_;
   SendOutcomes outcomes_;
   remoting::UniqIdSource uniq_ids_;  // for messages that come without an id
   OwnProperties own_properties_;

@@ -23,6 +23,7 @@
 #include "broker/tables/request_modes.h"
 #include "broker/tables/rewinds.h"
 #include "broker/tables/shared_settings_table.h"
+#include "broker/tables/stored_bytes.h"
 #include "broker/tables/subscription_groups.h"
 #include "broker/tables/subscriptions.h"
 #include "broker/tables/topics.h"
@@ -100,6 +101,7 @@ class Metadata {
   GracePeriods& grace_periods() { return grace_periods_; }
   SharedSettingsTable& shared_settings() { return shared_settings_; }
   Recoveries& recoveries() { return recoveries_; }
+  StoredBytes& stored_bytes() { return stored_bytes_; }
   store::MessageStore& store() { return store_; }
   runtime::Directory& directory() { return *directory_; }
 
@@ -131,6 +133,7 @@ class Metadata {
   GracePeriods grace_periods_;
   SharedSettingsTable shared_settings_;
   Recoveries recoveries_;
+  StoredBytes stored_bytes_;
 
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this
