@@ -126,6 +126,7 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
       {"haStatus -b $A", R"("master":true)"},
       {"cleanExpiredCQ", "$B"},
       {"cleanUnusedTopic", "$B"},
+      {"diskUsage -b $A", R"("otherBytes":)"},
       {"deleteExpiredCommitLog", "$B"},
       {"getNamesrvConfig", R"("listenPort":"9876")"},
       {"updateNamesrvConfig -k orderMessageEnable -v false", "$M"},

@@ -1,7 +1,7 @@
 # A cluster file without I/O: its text, its model and its plan.
 rmq_library(NAME cluster_file
   SRCS cluster_file/change.cc cluster_file/export.cc cluster_file/model.cc cluster_file/parse.cc
-    cluster_file/plan.cc cluster_file/plan_users.cc cluster_file/setting_texts.cc
+    cluster_file/plan.cc cluster_file/plan_limits.cc cluster_file/plan_users.cc cluster_file/setting_texts.cc
   DEPS rmq::config)
 rmq_test(NAME cluster_file_test SRCS cluster_file/parse_test.cc cluster_file/plan_test.cc DEPS rmq::cluster_file)
 

@@ -5,7 +5,10 @@
 #include "apps/mqadmin/ha_verdict.h"
 #include "apps/mqadmin/lookups.h"
 #include "client/admin/admin_call.h"
+#include "client/admin/group_tables.h"
+#include "wire/disk_usage.h"
 #include "wire/from_chars.h"
+#include "wire/inspection.h"
 #include "wire/shared_settings.h"
 
 namespace rmq::mqadmin {
@@ -111,6 +114,47 @@ Result<void> BrokerStatus(Context& ctx, Session& s) {
       s.out.Print("{:<32}: {}\n", key, value);
     }
     s.out.Row({{"address", broker.address}, {"status", status}});
+  }
+  return {};
+}
+
+Result<wire::DiskUsage> FetchDiskUsage(Context& ctx, Session& s, const std::string& address) {
+  RMQ_TRY(const auto response,
+          client::AskServer(ctx, s.client(), address,
+                            client::InspectionRequest(wire::kInspectDiskUsage), "disk usage"));
+  if (response.ext_fields.Find(wire::kInspectField) != wire::kInspectDiskUsage) {
+    return Fail(
+        ErrorCode::kRejected,
+        "this broker does not count its bytes by topic: it is Apache's, or of an earlier release");
+  }
+  return wire::FromJson<wire::DiskUsage>(response.body);
+}
+
+// USAGE-6.
+Result<void> ShowDiskUsage(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kMasters));
+  const auto print = [&](const auto& broker, const auto& name, const auto& bytes,
+                         const auto& retained, const auto& limit) {
+    s.out.Print("{:<22}  {:<40} {:>16} {:>16} {:>16}\n", broker, name, bytes, retained, limit);
+  };
+  print("#Addr", "#Name", "#Bytes", "#WithinRetention", "#Limit");
+  for (const auto& [broker, usage] :
+       s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
+         return FetchDiskUsage(own, s, asked.address);
+       })) {
+    for (const auto& [type, shares] :
+         {std::pair("Topic:", &usage.topics), std::pair("User:", &usage.users)}) {
+      for (const wire::DiskShare& share : *shares) {
+        print(broker.address, type + share.name, share.bytes, share.retained_bytes,
+              share.limit.has_value() ? fmt::to_string(*share.limit) : "-");
+      }
+    }
+    print(broker.address, "other", usage.other_bytes, "-", "-");
+    s.out.Row({{"address", broker.address},
+               {"logBytes", usage.log_bytes},
+               {"otherBytes", usage.other_bytes},
+               {"topics", usage.topics},
+               {"users", usage.users}});
   }
   return {};
 }
@@ -259,47 +303,51 @@ Subject BrokerSubject() {
   using Code = wire::RequestCode;
   const std::vector<Option> anywhere = {{"b", "brokerAddr", kAddress, "only on this broker"},
                                         kOnlyClusterFlag};
-  return {
-      "Cluster and brokers",
-      {{"clusterList",
-        "List the brokers with their traffic",
-        ClusterList,
-        {{"c", "clusterName", kName, "list only this cluster"},
-         {"m", "moreStats", kNothing, "show the message counts of yesterday and today"},
-         kIntervalFlag,
-         kRoundsFlag}},
-       {"brokerStatus",
-        "Show the counters of brokers",
-        BrokerStatus,
-        {kOneBrokerFlag, kWholeClusterFlag}},
-       {"getBrokerConfig",
-        "Show the settings of brokers",
-        GetBrokerConfig,
-        {kOneBrokerFlag, kWholeClusterFlag}},
-       {"updateBrokerConfig",
-        "Change a setting of brokers",
-        SetBrokerConfig,
-        {kOneBrokerFlag,
-         kWholeClusterFlag,
-         {"k", "key", kName, "the setting", kRequired},
-         {"v", "value", kAnyText, "the new value", kRequired},
-         {"a", "updateAllBroker", kBool,
-          "on the slaves too (true for the settings of durability and retention, else false)"}}},
-       {"haStatus",
-        "Show the lag of replicas, and whether a member may be taken away",
-        HaStatus,
-        {kOneBrokerFlag,
-         kWholeClusterFlag,
-         {"", "allowMissing", kNothing,
-          "succeed although members are away, if the others can spare one more"},
-         kIntervalFlag,
-         kRoundsFlag}},
-       {"cleanExpiredCQ", "Delete queues whose messages have all expired",
-        CleanUp<Code::kCleanExpiredConsumeQueue>, anywhere},
-       {"cleanUnusedTopic", "Delete the queues of topics that no longer exist",
-        CleanUp<Code::kCleanUnusedTopic>, anywhere},
-       {"deleteExpiredCommitLog", "Delete expired CommitLog files now",
-        CleanUp<Code::kDeleteExpiredCommitLog>, anywhere}}};
+  return {"Cluster and brokers",
+          {{"clusterList",
+            "List the brokers with their traffic",
+            ClusterList,
+            {{"c", "clusterName", kName, "list only this cluster"},
+             {"m", "moreStats", kNothing, "show the message counts of yesterday and today"},
+             kIntervalFlag,
+             kRoundsFlag}},
+           {"brokerStatus",
+            "Show the counters of brokers",
+            BrokerStatus,
+            {kOneBrokerFlag, kWholeClusterFlag}},
+           {"diskUsage",
+            "Show the bytes on disk by topic and by user",
+            ShowDiskUsage,
+            {kOneBrokerFlag, kWholeClusterFlag}},
+           {"getBrokerConfig",
+            "Show the settings of brokers",
+            GetBrokerConfig,
+            {kOneBrokerFlag, kWholeClusterFlag}},
+           {"updateBrokerConfig",
+            "Change a setting of brokers",
+            SetBrokerConfig,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             {"k", "key", kName, "the setting", kRequired},
+             {"v", "value", kAnyText, "the new value", kRequired},
+             {"a", "updateAllBroker", kBool,
+              "on the slaves too (true for the settings that a replica group shares, else "
+              "false)"}}},
+           {"haStatus",
+            "Show the lag of replicas, and whether a member may be taken away",
+            HaStatus,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             {"", "allowMissing", kNothing,
+              "succeed although members are away, if the others can spare one more"},
+             kIntervalFlag,
+             kRoundsFlag}},
+           {"cleanExpiredCQ", "Delete queues whose messages have all expired",
+            CleanUp<Code::kCleanExpiredConsumeQueue>, anywhere},
+           {"cleanUnusedTopic", "Delete the queues of topics that no longer exist",
+            CleanUp<Code::kCleanUnusedTopic>, anywhere},
+           {"deleteExpiredCommitLog", "Delete expired CommitLog files now",
+            CleanUp<Code::kDeleteExpiredCommitLog>, anywhere}}};
 }
 
 }  // namespace rmq::mqadmin

@@ -19,12 +19,11 @@ struct KindWord {
   std::string_view word;
   bool Kinds::* member;
 };
-constexpr KindWord kKindWords[] = {{"topics", &Kinds::topics},
-                                   {"consumerGroups", &Kinds::groups},
-                                   {"users", &Kinds::users},
-                                   {"policies", &Kinds::policies},
-                                   {"attributes", &Kinds::attributes}};
-constexpr size_t kSectionCount = 3;  // the first of them
+constexpr KindWord kKindWords[] = {
+    {"topics", &Kinds::topics},     {"consumerGroups", &Kinds::groups},
+    {"users", &Kinds::users},       {"limits", &Kinds::limits},
+    {"policies", &Kinds::policies}, {"attributes", &Kinds::attributes}};
+constexpr size_t kSectionCount = 4;  // the first of them
 
 Result<Kinds> KindsOfFlag(const Arguments& args, std::string_view flag, std::string_view fallback,
                           std::span<const KindWord> known) {
@@ -120,7 +119,8 @@ Result<void> ExportCluster(Context& ctx, Session& s) {
   const Tables tables{.topics = kinds.topics || kinds.groups,
                       .groups = kinds.groups,
                       .modes = kinds.groups,
-                      .users = kinds.users};
+                      .users = kinds.users,
+                      .limits = kinds.limits};
   RMQ_TRY(const Reading reading, ReadWholeCluster(ctx, s, tables, "nothing is exported"));
   // Such characters occur between quotes alone, where Printable's escapes are those of YAML.
   std::string text;
@@ -206,11 +206,11 @@ Subject ClusterFileSubject() {
   return {
       "Topics, consumer groups and users from a file",
       {{"exportCluster",
-        "Write topics, consumer groups, users and policies as YAML",
+        "Write topics, consumer groups, users and limits as YAML",
         cluster_file::ExportCluster,
         {kCluster,
          {"f", "file", kPath, "into this file (stdout)"},
-         {"", "only", kName, "these of topics,consumerGroups,users (all)"}}},
+         {"", "only", kName, "these of topics,consumerGroups,users,limits (all)"}}},
        {"compareCluster",
         "Show how a cluster differs from a file; exit code 3 if it does",
         cluster_file::CompareCluster,
@@ -226,7 +226,7 @@ Subject ClusterFileSubject() {
          kFile,
          kPasswords,
          {"", "prune", kName,
-          "delete these if the file lacks them: topics,consumerGroups,users,policies,attributes "
+          "delete what the file lacks of: topics,consumerGroups,users,limits,policies,attributes "
           "or all"},
          {"", "preview", kNothing, "show the changes, and make none"}}}}};
 }

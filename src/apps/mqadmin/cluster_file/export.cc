@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "apps/mqadmin/cluster_file/setting_texts.h"
+#include "config/limit_lists.h"
 #include "wire/table_rules.h"
 
 namespace rmq::mqadmin::cluster_file {
@@ -144,6 +145,25 @@ std::string UsersText(const ClusterState& cluster) {
   return "  # A new user needs passwordFile, passwordEnv or applyCluster --passwordDir.\n" + text;
 }
 
+// A name has the limits of the first broker that has any for it.
+std::string LimitEntriesText(const ClusterState& cluster) {
+  std::map<std::string, Settings> entries;
+  for (const BrokerState& broker : cluster.brokers) {
+    std::map<std::string, Settings> own;
+    for (const config::LimitKind& kind : config::kLimitKinds) {
+      const config::Limits* list = Find(broker.limits, std::string(kind.setting));
+      if (list == nullptr) continue;
+      for (const auto& [name, limit] : *list) {
+        own[name].emplace_back(kind.key_in_cluster_file, config::LimitText(kind, limit));
+      }
+    }
+    entries.merge(own);
+  }
+  std::string text;
+  for (const auto& [name, settings] : entries) text += EntryText(name, settings);
+  return text;
+}
+
 }  // namespace
 
 std::string ExportText(const ClusterState& cluster, const Kinds& kinds) {
@@ -151,6 +171,10 @@ std::string ExportText(const ClusterState& cluster, const Kinds& kinds) {
   if (kinds.topics) text += SectionText("topics", TopicsText(cluster));
   if (kinds.groups) text += SectionText("consumerGroups", GroupsText(cluster));
   if (kinds.users) text += SectionText("users", UsersText(cluster));
+  // Earlier releases refuse the section, so a cluster without limits has it only on request.
+  const std::string limits = kinds.limits ? LimitEntriesText(cluster) : "";
+  const bool has_others = kinds.topics || kinds.groups || kinds.users;
+  if (!limits.empty() || (kinds.limits && !has_others)) text += SectionText("limits", limits);
   return text;
 }
 

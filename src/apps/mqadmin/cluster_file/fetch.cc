@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "client/admin/admin_call.h"
 #include "client/answer_error.h"
+#include "config/limit_lists.h"
 #include "wire/namesrv_headers.h"
 #include "wire/table_rules.h"
 
@@ -98,10 +99,22 @@ Result<void> FetchUsers(Context& ctx, Session& s, const std::string& address, Br
   return {};
 }
 
+Result<void> FetchLimits(Context& ctx, Session& s, const std::string& address, BrokerState& state) {
+  RMQ_TRY(const auto settings, client::FetchBrokerConfig(ctx, s.client(), address));
+  for (const config::LimitKind& kind : config::kLimitKinds) {
+    const auto list = settings.find(std::string(kind.setting));
+    if (list == settings.end()) continue;
+    RMQ_TRY(state.limits[list->first], config::ParseLimits(kind, list->second));
+  }
+  return {};
+}
+
 }  // namespace
 
 Tables TablesFor(const ClusterFile& file) {
-  Tables tables{.groups = file.groups.has_value(), .users = file.users.has_value()};
+  Tables tables{.groups = file.groups.has_value(),
+                .users = file.users.has_value(),
+                .limits = file.limits.has_value()};
   if (file.groups.has_value()) {
     for (const auto& [name, group] : *file.groups) tables.modes |= !group.modes.empty();
   }
@@ -131,6 +144,7 @@ Result<BrokerState> FetchBroker(Context& ctx, Session& session, const BrokerNode
   }
   if (tables.modes) RMQ_TRY(FetchModes(ctx, session, master.address, state));
   if (tables.users) RMQ_TRY(FetchUsers(ctx, session, master.address, state));
+  if (tables.limits) RMQ_TRY(FetchLimits(ctx, session, master.address, state));
   if (tables.mixed_type) {
     // A user who may not read the settings learns it from the broker's refusal.
     auto settings = client::FetchBrokerConfig(ctx, session.client(), master.address);

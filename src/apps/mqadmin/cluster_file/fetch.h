@@ -14,6 +14,7 @@ struct Tables {
   bool users = false;
   bool mixed_type = false;  // the setting enableMixedMessageType
   bool order_confs = false;
+  bool limits = false;
 };
 
 Tables TablesFor(const ClusterFile& file);

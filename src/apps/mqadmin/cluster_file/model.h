@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "access/policy.h"
+#include "config/limit_lists.h"
 #include "wire/subscription_group_config.h"
 #include "wire/topic_config.h"
 
@@ -116,15 +117,24 @@ struct UserEntry : User {
   std::map<PolicyKey, size_t> policy_lines;
 };
 
+struct LimitEntry {
+  std::map<std::string, int64_t> limits;  // by the broker's setting
+  Origin origin;
+};
+
 // A section that the file lacks is neither compared nor changed.
 struct ClusterFile {
   std::string path;
   std::optional<std::map<std::string, TopicEntry>> topics;
   std::optional<std::map<std::string, GroupEntry>> groups;
   std::optional<std::map<std::string, UserEntry>> users;
+  std::optional<std::map<std::string, LimitEntry>> limits;  // by a name such as "User:shop"
 };
 
 // --- The cluster
+
+// By the settings that a broker knows.
+using LimitLists = std::map<std::string, config::Limits>;
 
 // What a master has, without the topics and groups that brokers and tools make for themselves.
 struct BrokerState {
@@ -136,6 +146,7 @@ struct BrokerState {
   std::map<std::string, User> users;
   std::set<std::string> inner_users;
   bool takes_mixed_type = true;
+  LimitLists limits;
 };
 
 struct ClusterState {
@@ -151,6 +162,7 @@ struct Kinds {
   bool users = false;
   bool policies = false;
   bool attributes = false;
+  bool limits = false;
 };
 
 // Those of the system, of Apache's proxy, and of a group's retries and dead letters. A broker knows

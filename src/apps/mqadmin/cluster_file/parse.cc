@@ -10,6 +10,7 @@
 #include "apps/mqadmin/cluster_file/setting_texts.h"
 #include "base/text.h"
 #include "base/trim.h"
+#include "config/limit_lists.h"
 #include "config/yaml_file.h"
 #include "wire/name_rules.h"
 #include "wire/table_rules.h"
@@ -389,6 +390,24 @@ Result<UserEntry> ReadUser(const YamlFile& file, Node node, const std::string& n
   return user;
 }
 
+// --- Limits
+
+Result<LimitEntry> ReadLimits(const YamlFile& file, Node node, const std::string& name,
+                              Mapping& members) {
+  RMQ_TRY(const std::string key, At(file, members["name"], "name", config::ParseLimitedName(name)));
+  if (key != name) return file.Refuse(members["name"], "name", "must be written as " + key);
+  LimitEntry entry;
+  NoteLines(node, members, entry.origin);
+  for (const config::LimitKind& kind : config::kLimitKinds) {
+    const std::string_view field = kind.key_in_cluster_file;
+    if (YamlFile::IsAbsent(members[field])) continue;
+    RMQ_TRY(const std::string_view text, file.Text(members[field], field));
+    RMQ_TRY(entry.limits[std::string(kind.setting)],
+            At(file, members[field], field, config::ParseLimit(kind, name, text)));
+  }
+  return entry;
+}
+
 // --- Sections
 
 // CLUSTER-FILE-6: a section without a value counts as left out, so that a file which was cut off
@@ -424,7 +443,8 @@ Result<void> ReadSection(const YamlFile& file, Mapping& sections, std::string_vi
 Result<ClusterFile> ParseClusterFile(const std::string& path, std::string_view saved) {
   YamlFile file(path);
   RMQ_TRY(const Node root, file.Load(saved));
-  RMQ_TRY(Mapping sections, file.Members(root, "the file", {"topics", "consumerGroups", "users"}));
+  RMQ_TRY(Mapping sections,
+          file.Members(root, "the file", {"topics", "consumerGroups", "users", "limits"}));
   ClusterFile parsed{.path = path};
   CopyBudget budget;
   const auto read_topic = [&](auto&... entry) { return ReadTopic(entry..., budget); };
@@ -438,8 +458,12 @@ Result<ClusterFile> ParseClusterFile(const std::string& path, std::string_view s
   RMQ_TRY(ReadSection(file, sections, "users",
                       {"name", "passwordFile", "passwordEnv", "userType", "userStatus", "policies"},
                       read_user, parsed.users));
-  if (parsed.topics || parsed.groups || parsed.users) return parsed;
-  return file.Refuse(root, "the file", "has no topics, consumerGroups or users");
+  Keys limit_keys = {"name"};
+  for (const config::LimitKind& kind : config::kLimitKinds)
+    limit_keys.push_back(kind.key_in_cluster_file);
+  RMQ_TRY(ReadSection(file, sections, "limits", limit_keys, ReadLimits, parsed.limits));
+  if (parsed.topics || parsed.groups || parsed.users || parsed.limits) return parsed;
+  return file.Refuse(root, "the file", "has no topics, consumerGroups, users or limits");
 }
 
 }  // namespace rmq::mqadmin::cluster_file

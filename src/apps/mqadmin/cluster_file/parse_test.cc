@@ -91,7 +91,14 @@ TEST(ParseClusterFile, RefusesByLineAndKey) {
   const std::string policy = user + "policies:\n  - resources: Topic:a\n    ";
   const std::string allowed = policy + "actions: Pub\n    decision: Allow\n    ";
   const std::pair<std::string, std::string> cases[] = {
-      {"", "f:1: the file: has no topics, consumerGroups or users"},
+      {"", "f:1: the file: has no topics, consumerGroups, users or limits"},
+      {"limits: [{name: shop}]",
+       "f:1: name: must be like Topic:orders, User:alice, Group:billing or User:*"},
+      {"limits: [{name: 'user:shop'}]", "f:1: name: must be written as User:shop"},
+      {"limits: [{name: 'User:shop', storedBytes: 1.5G}]",
+       "f:1: storedBytes: must be a positive number of bytes, such as 65536, 512KiB or 20GiB"},
+      {"limits: [{name: 'Group:g', storedBytes: 1}]",
+       "f:1: storedBytes: a consumer group (Group:) can be limited only in pullRateLimits"},
       {"topics: [\n", "f:2: not YAML"},
       {"groups: []", "f:1: groups: unknown key; there are topics, consumerGroups, users"},
       {"topics: []\nTopics: []", "f:2: Topics: is there twice"},

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <span>
 
+#include "apps/mqadmin/cluster_file/plan_limits.h"
 #include "apps/mqadmin/cluster_file/plan_users.h"
 #include "apps/mqadmin/cluster_file/setting_texts.h"
 #include "config/yaml_file.h"
@@ -323,6 +324,7 @@ Result<Changes> Planner::ForBroker(const BrokerState& broker) const {
     }
   }
   if (file_->users.has_value()) RMQ_TRY(PlanUsers(*file_, *cluster_, prune_, broker, plan));
+  if (file_->limits.has_value()) PlanLimits(*file_, prune_, broker, plan);
   return plan;
 }
 

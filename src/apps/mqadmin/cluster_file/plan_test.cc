@@ -70,6 +70,28 @@ class Plans : public testing::Test {
   Changes changes_;
 };
 
+// CLUSTER-FILE-17.
+TEST_F(Plans, LimitsJoinTheListsThatABrokerHas) {
+  a().limits = {{"sendRateLimits", {{"User:shop", 5}}},
+                {"storedByteLimits", {{"Topic:logs", 1024}, {"User:shop", 7}}}};
+  constexpr std::string_view kFile = "limits:\n- {name: 'User:shop', storedBytes: 2048M}";
+  const auto request = [&](size_t at) {
+    return std::get<wire::RemotingCommand>(changes_.at(at).request).body.text();
+  };
+  EXPECT_THAT(
+      Plan(kFile),
+      ElementsAre(
+          "a: update limits of User:shop (sendsPerSecond: 5 -> none, storedBytes: 7 -> 2GiB)",
+          "a: extra limits of Topic:logs",
+          StartsWith("f:2: storedBytes: b has no setting storedByteLimits")));
+  EXPECT_THAT(request(0), HasSubstr("sendRateLimits=\n"));
+  EXPECT_THAT(request(0), HasSubstr("1KiB,User"));
+  DropB();
+  EXPECT_EQ(Plan(kFile, {.limits = true}).at(1), "a: delete limits of Topic:logs");
+  EXPECT_THAT(request(1), testing::AllOf(HasSubstr("2GiB"), Not(HasSubstr("logs"))));
+  EXPECT_THAT(Plan(ExportText(cluster_, {.limits = true})), IsEmpty());
+}
+
 // CLUSTER-FILE-4.
 TEST_F(Plans, ATopicGoesOntoAnAddedBrokerOnlyIfTheFileSaysSo) {
   a().topics["orders"] = Orders(4, {{"message.type", "FIFO"}});
