@@ -7,6 +7,7 @@
 #include "console/messages.h"
 #include "wire/admin_headers.h"
 #include "wire/checksum.h"
+#include "wire/disk_usage.h"
 #include "wire/message.h"
 #include "wire/pull_headers.h"
 
@@ -29,6 +30,17 @@ Json DirectoriesOf(const wire::InspectedStore& store) {
                                    {"files", files}}));
   }
   return directories;
+}
+
+Json DiskSharesOf(const std::vector<wire::DiskShare>& shares) {
+  Json rows = Json::Array();
+  for (const wire::DiskShare& share : shares) {
+    rows.Push(Json::Object({{"name", share.name},
+                            {"bytes", share.bytes},
+                            {"retained", share.retained_bytes},
+                            {"limit", share.limit.has_value() ? Json(*share.limit) : Json()}}));
+  }
+  return rows;
 }
 
 Json OffsetInStatus(const BrokerState& broker, const std::string& key) {
@@ -146,6 +158,19 @@ Reply GetStore(Call& call) {
                        {"dispatched", own(&Store::readable, "")},
                        {"indexed", own(&Store::indexed, "")},
                        {"directories", store.has_value() ? DirectoriesOf(*store) : Json()}});
+}
+
+// USAGE-6.
+Reply GetDiskUsage(Call& call) {
+  RMQ_TRY(const BrokerState* broker, call.Broker(call.names[0]));
+  RMQ_TRY(const auto usage,
+          Inspect<wire::DiskUsage>(call.ctx, *call.client, broker->address, wire::kInspectDiskUsage,
+                                   wire::MakeRequest(wire::RequestCode::kGetBrokerRuntimeInfo)));
+  if (!usage.has_value()) return Json::Object({{"usage", Json()}});
+  return Json::Object({{"usage", Json::Object({{"log", usage->log_bytes},
+                                               {"other", usage->other_bytes},
+                                               {"topics", DiskSharesOf(usage->topics)},
+                                               {"users", DiskSharesOf(usage->users)}})}});
 }
 
 Reply GetUnits(Call& call) {

@@ -84,6 +84,7 @@ Reply PutRetryPolicy(Call& call);
 
 // api_store.cc
 Reply GetStore(Call& call);
+Reply GetDiskUsage(Call& call);
 Reply GetUnits(Call& call);
 Reply GetRecord(Call& call);
 

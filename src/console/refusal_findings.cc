@@ -72,6 +72,11 @@ RefusalWords WordsForRefusals(const Refusals& refusals) {
     return {fmt::format("User:{} lacks a permission", user),
             "The broker's log names the permission. Add it to the user's policy."};
   }
+  if (reason == "storage_limit") {
+    return {"they exceed a limit of stored bytes",
+            "The broker's Disk tab shows who has reached a limit. Raise storedByteLimits, or wait "
+            "for the retention time."};
+  }
   if (refusals.is_rate_limit()) {
     return {"they exceed a rate limit", "Raise pullRateLimits. More members do not help."};
   }

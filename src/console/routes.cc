@@ -69,6 +69,8 @@ const std::vector<Route>& Routes() {
        "{items: [{group: text, ...Client}]}", kCluster},
       {"GET", "brokers/{address}/store", GetStore, "Positions and files of its store", "{topic?: text, queue?: int}",
        "Store", kCluster},
+      {"GET", "brokers/{address}/disk", GetDiskUsage, "The bytes of its log by topic and by user", "",
+       "{usage: {log: int, other: int, topics: [DiskShare], users: [DiskShare]}?}", kCluster},
       {"GET", "brokers/{address}/units", GetUnits, "Units of a ConsumeQueue",
        "{topic: text, queue?: int, offset?: offset}", "Units", kCluster},
       {"GET", "brokers/{address}/records/{position}", GetRecord, "One record of its log, field by field", "",

@@ -77,6 +77,7 @@ Waiting = {...Partial, timers: [{broker: text, topic: text, waiting: int}],
 Store = {min: offset?, written: offset?, flushed: offset?, dispatched: offset?, indexed: offset?,
   directories: [{kind: 'commitlog' | 'index' | 'consumequeue', path: text, count: int,
     files: [{name: text, size: int}]}]?}
+DiskShare = {name: text, bytes: int, retained: int, limit: int?}
 Units = {min: offset, max: offset, next: offset?,
   units: [{offset: offset, position: offset, size: int, tagsCode: offset}]}
 Record = {place: text, next: offset, checksumFits: bool,

@@ -88,6 +88,9 @@ export default {
   "Enable the user, or stop its clients.": "请启用该用户，或停止其客户端。",
   "The broker's log names the permission. Add it to the user's policy.":
     "Broker 的运行日志记录了缺少的权限。请将其加入该用户的策略。",
+  "they exceed a limit of stored bytes": "它们超出了存储字节数限额",
+  "The broker's Disk tab shows who has reached a limit. Raise storedByteLimits, or wait for the retention time.":
+    "Broker 的“磁盘”页显示谁已达到限额。请调高 storedByteLimits，或等待保留时间过去。",
   "Raise pullRateLimits. More members do not help.": "请调高 pullRateLimits。增加成员没有帮助。",
   "The broker's log has their addresses, and the cause.": "Broker 的运行日志记录了地址和原因。",
   "{0} does not respond, so its queues are shown as last seen.":

@@ -27,6 +27,13 @@ const END_TRANSACTION = 37;
 const { cluster, broker, client, server, orders, topicWith } = await openShop(8);
 const positionOf = ({ offsetId }) => BigInt(`0x${offsetId.slice(16)}`);
 
+journey("a broker shows its bytes on disk by topic", async (open) => {
+  const page = await open(server, "brokers/broker-a");
+  await follow(page, "Disk");
+  await sees(row(card(page, "Bytes on disk by topic"), "Orders"), /\d KiB\s*\d+ %/);
+  await inspectInAllLooks(page, "disk");
+});
+
 journey(
   "row 8: the store has its files, and a unit leads to its record, field by field",
   async (open) => {

@@ -180,6 +180,13 @@ export async function broker({ path: [, given] }) {
         ],
       ],
       status: [t`Status`, async () => status(shown.status)],
+      disk: live && [
+        t`Disk`,
+        async () => {
+          await learn("./zh_disk.js");
+          return (await import("./disk_usage.js")).diskUsage(address);
+        },
+      ],
       store: live && [t`Store`, async () => (await import("./store.js")).store(address)],
       transactions: live &&
         shown.native &&

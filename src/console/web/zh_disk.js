@@ -1,0 +1,12 @@
+// The Chinese of the texts that only the page of bytes on disk has.
+export default {
+  "Bytes on disk by topic": "各主题的磁盘占用",
+  "Bytes on disk by user": "各用户的磁盘占用",
+  "On disk": "磁盘占用",
+  "Share of the log": "占日志的比例",
+  "Within the retention time": "保留时间内",
+  Limit: "限额",
+  "The log has {0}. Of that, {1} is metadata or is not counted.":
+    "日志共 {0}，其中 {1} 是元数据或未被统计。",
+  "This broker does not count its bytes by topic.": "此 Broker 不按主题统计字节数。",
+};
