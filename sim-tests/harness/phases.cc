@@ -1,5 +1,6 @@
 #include "harness/phases.h"
 
+#include <algorithm>
 #include <map>
 
 #include "harness/checkers/log_comparison.h"
@@ -100,9 +101,14 @@ void Phases::Heal(Context& ctx) {
   workload_.Heal();
   cluster_.HealAndWait(ctx, kConverge);
   nanoseconds revival = kRevival + cluster_.bad_log_sectors() * kBadSectorPassed;
-  if (workload_.plan().changes_routes()) {
+  const bool has_limits =
+      std::ranges::any_of(workload_.plan().topics, &TopicPlan::gets_byte_limits);
+  if (has_limits || workload_.plan().changes_routes()) {
     operator_.Kill();
     (void)ctx.SleepFor(kRequestsArrive);
+  }
+  if (has_limits) operator_.LiftByteLimits(ctx);
+  if (workload_.plan().changes_routes()) {
     // A broker refuses a reserve.time that is longer than it keeps its files.
     if (oracle_.messages_expire()) operator_.SetReservedHours(ctx, 72);
     workload_.SetUpEverywhere(ctx);

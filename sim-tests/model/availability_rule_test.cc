@@ -42,8 +42,9 @@ class IdleCluster {
     return call;
   }
   // Returns what the rule reports.
-  std::string Respond(const Exchange& call, ResponseCode code) {
+  std::string Respond(const Exchange& call, ResponseCode code, std::string remark = {}) {
     wire::RemotingCommand response;
+    response.remark = std::move(remark);
     response.code = std::to_underlying(code);
     rule_.Answered(call, response);
     return News();
@@ -85,6 +86,23 @@ SIM_TEST(AvailabilityRule, AnElectionNeedsARecentFault) {
   };
   EXPECT_EQ(elect_after(seconds(1)), "");
   EXPECT_THAT(elect_after(minutes(1)), HasSubstr("changes its role without a cause"));
+}
+
+// ORACLE-121.
+SIM_TEST(AvailabilityRule, ARefusalForBytesReachesOnlyASenderWithThatLimit) {
+  IdleCluster idle(ctx, sim, {{"storedByteLimits", "Topic:t=1,User:shop=1"}});
+  const auto refuse = [&](const char* topic, const char* user, const std::string& limit) {
+    return idle.Respond(
+        idle.Request(0, RequestCode::kSendMessage, {{"topic", topic}, {"AccessKey", user}}),
+        ResponseCode::kSystemBusy, "[LIMIT]" + limit);
+  };
+  EXPECT_EQ(refuse("t", "other", "Topic:t may (storedByteLimits)"), "");
+  EXPECT_EQ(refuse("t1", "shop", "User:shop may (storedByteLimits)"), "");
+  EXPECT_THAT(refuse("t1", "other", "Topic:t1 may (storedByteLimits)"), HasSubstr("does not have"));
+  EXPECT_THAT(refuse("t1", "other", "Topic:t may (storedByteLimits)"), HasSubstr("does not have"));
+  EXPECT_THAT(refuse("t1", "other", "User:shop may (storedByteLimits)"),
+              HasSubstr("does not have"));
+  EXPECT_THAT(refuse("t", "other", "Topic:t may (sendByteRateLimits)"), HasSubstr("does not have"));
 }
 
 // ORACLE-111.

@@ -27,6 +27,9 @@ constexpr seconds kLeadershipSettles{15};
 
 constexpr std::string_view kHandoverMark = "ha: a leader begins a handover";
 
+constexpr auto kByteLimitSettings =
+    std::to_array<std::string_view>({"sendByteRateLimits", "storedByteLimits"});
+
 // A setting below `enough` explains this response code, for fetches or for all other requests.
 struct Limit {
   std::string_view key;
@@ -187,7 +190,9 @@ void AvailabilityRule::NoteChange(const Exchange& call) {
     ReplicaGroupHistory& history = histories_[call.broker];
     for (std::string_view rest = body; !rest.empty();) {
       std::string_view line = TakePart(rest, '\n');
-      changed_keys_.emplace(TakePart(line, '='));
+      const std::string key(TakePart(line, '='));
+      changed_keys_.insert(key);
+      if (std::ranges::count(kByteLimitSettings, key) > 0) byte_limits_[{call.broker, key}] += line;
     }
     if (body.contains("RateLimits=")) rate_limits_ += body;
     const bool changes_members = body.contains("dLegerPeers");
@@ -260,6 +265,10 @@ void AvailabilityRule::CheckWaits(const Exchange& call) {
 void AvailabilityRule::CheckUnavailable(const Exchange& call,
                                         const wire::RemotingCommand& response) {
   const ResponseCode code = response.response_code();
+  for (const std::string_view setting : kByteLimitSettings) {
+    if (response.remark.ends_with(fmt::format("({})", setting)))
+      return CheckByteLimit(call, response, setting);
+  }
   const bool is_limited =
       rate_limits_.contains(fmt::format("Topic:{}=", TopicOfCall(call))) ||
       rate_limits_.contains(fmt::format("Group:{}=", TextField(call.request, "consumerGroup")));
@@ -291,6 +300,29 @@ void AvailabilityRule::CheckUnavailable(const Exchange& call,
   Report(call,
          fmt::format("refuses {} without a cause ({}: {})", wire::RequestCodeName(call.code()),
                      wire::ResponseCodeName(code), response.remark));
+}
+
+// ORACLE-121. No fault excuses such a refusal.
+void AvailabilityRule::CheckByteLimit(const Exchange& call, const wire::RemotingCommand& response,
+                                      std::string_view setting) {
+  std::string limits = byte_limits_[{call.broker, std::string(setting)}];
+  for (const auto& [key, value] : cluster_.options().broker_keys) {
+    if (key == setting) limits += value;
+  }
+  std::string_view named = response.remark;
+  TakePart(named, ']');
+  named = TakePart(named, ' ');
+  const std::string_view type = named.substr(0, named.find(':'));
+  // The requests of a proxy's clients are signed by the proxy.
+  const bool is_own =
+      type == "Topic"
+          ? !IsSendCode(call.code()) || named == "Topic:" + TopicOfCall(call)
+          : call.is_from_proxy() || named == "User:" + TextField(call.request, "AccessKey");
+  if (is_own &&
+      (limits.contains(fmt::format("{}=", named)) || limits.contains(fmt::format("{}:*=", type))))
+    return;
+  Report(call, fmt::format("refuses {} by a limit that its sender does not have ({})",
+                           wire::RequestCodeName(call.code()), response.remark));
 }
 
 // ORACLE-112.

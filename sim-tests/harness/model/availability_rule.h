@@ -49,6 +49,8 @@ class AvailabilityRule final : public Rule, public MarkWatcher {
   void NoteRequestedDrop(const Exchange& call);
   void CheckWaits(const Exchange& call);
   void CheckUnavailable(const Exchange& call, const wire::RemotingCommand& response);
+  void CheckByteLimit(const Exchange& call, const wire::RemotingCommand& response,
+                      std::string_view setting);
   void CheckRejection(const Exchange& call, const wire::RemotingCommand& response);
   [[nodiscard]] bool IsSmall(std::string_view key, int64_t enough) const;
   [[nodiscard]] Subject SubjectOf(const Exchange& call, wire::RequestCode code, Moment began);
@@ -63,8 +65,10 @@ class AvailabilityRule final : public Rule, public MarkWatcher {
   std::unordered_map<uint64_t, Moment> accepted_;
   std::set<std::string, std::less<>> changed_keys_;  // of any running broker
   std::string rate_limits_;                          // the text of all that were ever set
-  std::map<std::string, Tick> last_changes_;         // by topic
-  Tick last_deletion_;                               // of any topic
+  // By replica group and setting, the text of all limits in bytes that were ever set.
+  std::map<std::pair<int, std::string>, std::string> byte_limits_;
+  std::map<std::string, Tick> last_changes_;  // by topic
+  Tick last_deletion_;                        // of any topic
   Tick last_other_change_;  // of consumer groups, users, configuration or the catalog
   std::map<std::string, int64_t> transaction_ends_;  // the first one requested, by message id
 };

@@ -16,6 +16,7 @@ namespace {
 constexpr milliseconds kOperatorsPause{1000};  // the mean time between two of its steps
 // A minute of lite.topic.expiration, and the intervals of the broker's checks.
 constexpr seconds kAllHasExpired{100};
+constexpr const char* kNoByteLimits = "sendByteRateLimits=\nstoredByteLimits=\n";
 
 }  // namespace
 
@@ -69,6 +70,14 @@ void Operator::TakeStep(Context& ctx, client::ClientInstance& client, int broker
     log(fmt::format("resets {} to a moment ago in", group.name));
     const WallTime moment{client.runtime().clock().WallNow().ms - lasts.count()};
     (void)client::ResetOffsetsByTime(ctx, client, master.address, group.name, topic.name, moment);
+  } else if (step >= 3 && step < 8 && topic.gets_byte_limits) {
+    const std::string line =
+        step == 7
+            ? kNoByteLimits
+            : fmt::format("{}=Topic:{}={}\n", step < 5 ? "sendByteRateLimits" : "storedByteLimits",
+                          topic.name, (1 + lasts.count()) * (step < 5 ? 5 : 100));
+    log(step == 7 ? "lifts the limits in bytes of" : "limits the bytes of");
+    (void)UpdateBrokerConfig(ctx, client, master, line);
   } else if (step / 8 == 1 && topic.is_purged) {
     log("purges");
     (void)client::PurgeTopic(ctx, client, master.address, topic.name);
@@ -144,6 +153,16 @@ void Operator::CheckExpiry(Context& ctx) {
       }
     }
   });
+}
+
+void Operator::LiftByteLimits(Context& ctx) {
+  AskEachBroker(ctx, cluster_, scene_.oracle, "operator",
+                [&](client::ClientInstance& client, int broker) -> Result<void> {
+                  for (const int node : cluster_.NodesOf(broker)) {
+                    RMQ_TRY(UpdateBrokerConfig(ctx, client, cluster_.node_at(node), kNoByteLimits));
+                  }
+                  return {};
+                });
 }
 
 void Operator::SetReservedHours(Context& ctx, int hours) {

@@ -1,6 +1,6 @@
 // The Operator works on the topics and consumer groups of the Workload while they are in use. It
-// looks at committed offsets, resets groups, lets log files expire, purges and deletes topics, and
-// takes their permissions for a while. SWARM-5.
+// looks at committed offsets, resets groups, lets log files expire, purges and deletes topics,
+// takes their permissions for a while, and limits their bytes. SWARM-5.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
@@ -29,6 +29,8 @@ class Operator {
   void CheckExpiry(Context& ctx);
   // Tells all brokers how long to keep messages. I15 if one can't be asked.
   void SetReservedHours(Context& ctx, int hours);
+  // Removes the limits in bytes at all brokers. I15 if one can't be asked.
+  void LiftByteLimits(Context& ctx);
 
  private:
   void TakeStep(Context& ctx, client::ClientInstance& client, int broker);

@@ -60,7 +60,7 @@ Plan DrawPlan(sim::Draws& draws, const PlanChoices& choices) {
   }
   for (TopicPlan& topic : plan.topics) {
     // To create a topic again would undo the drain of a broker.
-    if (choices.grows) topic.is_deleted = topic.loses_permissions = false;
+    if (choices.grows) topic.is_deleted = topic.loses_permissions = topic.gets_byte_limits = false;
   }
   if (choices.has_old_store) plan.topics.front() = {.name = plan.topics.front().name};
   const uint64_t groups = 1 + draws.Draw("workload: groups", sim::kNoObject, kMostConsumerGroups);

@@ -53,6 +53,7 @@ TopicPlan DrawTopic(sim::Draws& draws, uint64_t number) {
   topic.is_deleted = draws.Chance("topic: deleted", number, 1, 6);
   if (topic.is_deleted) topic.queues = TopicPlan().queues;  // A send may create it again.
   topic.loses_permissions = draws.Chance("topic: loses permissions", number, 1, 5);
+  topic.gets_byte_limits = draws.Chance("topic: byte limits", number, 1, 4);
   return topic;
 }
 

@@ -30,6 +30,7 @@ struct TopicPlan {
   bool is_purged = false;
   bool is_deleted = false;  // and created again
   bool loses_permissions = false;
+  bool gets_byte_limits = false;
 
   [[nodiscard]] wire::TopicConfig Config() const;
   // The name of its nth lite topic or light queue. Each topic has kLiteTopics of them.
