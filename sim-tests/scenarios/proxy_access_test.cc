@@ -99,6 +99,24 @@ SIM_TEST(ProxyAccess, ItsOwnKeysCloseItInFrontOfAnOpenBroker) {
   EXPECT_EQ(code_of_send(s.alice), v2::OK);
 }
 
+// ACCESS-60, USAGE-2.
+SIM_TEST(ProxyAccess, StoredBytesCountForTheClientsUser) {
+  GuardedProxy s(ctx, sim);
+  s.AllowAlice("*");
+  const auto code_of_send = [&](proxy::TestClient& by) {
+    v2::SendMessageRequest send;
+    *send.add_messages() = proxy::MakeTestMessage(s.kTopic, "id", std::string(1000, 'x'));
+    return s.CodeOf(by, "SendMessage", send);
+  };
+  EXPECT_EQ(code_of_send(s.alice), v2::OK);
+  EXPECT_EQ(code_of_send(s.alice), v2::OK);
+  wire::RemotingCommand limit = wire::MakeRequest(RequestCode::kUpdateBrokerConfig);
+  limit.body = Bytes::Copy("storedByteLimits=User:alice=3000");
+  s.Change(std::move(limit));
+  EXPECT_EQ(code_of_send(s.alice), v2::TOO_MANY_REQUESTS);
+  EXPECT_EQ(code_of_send(s.root), v2::OK);
+}
+
 // ACCESS-7.
 SIM_TEST(ProxyAccess, AHandleReachesNoMessageOfAnotherTopic) {
   GuardedProxy s(ctx, sim);
