@@ -1,5 +1,9 @@
 // The Chinese of the texts that only the page of bytes on disk has.
 export default {
+  "Free space": "剩余空间",
+  "At the present rate, the disk will not become full.": "按当前速率，磁盘不会写满。",
+  "At the present rate, the disk will be full in {0}.": "按当前速率，磁盘将在 {0} 后写满。",
+  "The disk is full.": "磁盘已满。",
   "Bytes on disk by topic": "各主题的磁盘占用",
   "Bytes on disk by user": "各用户的磁盘占用",
   "On disk": "磁盘占用",

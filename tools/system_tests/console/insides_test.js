@@ -31,6 +31,7 @@ journey("a broker shows its bytes on disk by topic", async (open) => {
   const page = await open(server, "brokers/broker-a");
   await follow(page, "Disk");
   await sees(row(card(page, "Bytes on disk by topic"), "Orders"), /\d KiB\s*\d+ %/);
+  await sees(card(page, "Free space"), /At the present rate.*The oldest log file/);
   await inspectInAllLooks(page, "disk");
 });
 

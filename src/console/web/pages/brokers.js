@@ -16,7 +16,7 @@ import {
 } from "../components/parts.js";
 import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
-import { bytes, count, latency, percent, rate, seconds, time } from "../format.js";
+import { bytes, count, latency, percent, rate, time } from "../format.js";
 import { href } from "../router.js";
 import { learn, t, told } from "../words.js";
 import { map } from "./map.js";
@@ -34,14 +34,6 @@ function readable({ key, value }) {
   if (/DiskRatio/.test(key) && value >= 0) return percent(value);
   if (/timestamp/i.test(key) && /^\d{13}$/.test(value)) return time(value);
   return /^\d+$/.test(value) ? count(value) : value;
-}
-
-// SPACE-10. Apache's broker and earlier releases make no forecast.
-function diskForecast(rows) {
-  const left = rows.find(({ key }) => key === "diskFullInSeconds")?.value;
-  if (left === undefined) return false;
-  if (left > 0) return [t`Disk full in`, seconds(left)];
-  return [t`Disk full in`, left < 0 ? t`Never, at this rate` : t`Full now`];
 }
 
 function status(rows) {
@@ -163,7 +155,6 @@ export async function broker({ path: [, given] }) {
       [t`In/s`, known(shown, "inRate", rate)],
       [t`Out/s`, known(shown, "outRate", rate)],
       [t`Disk`, known(shown, "diskUsed", percent)],
-      diskForecast(shown.status),
       [t`Version`, shown.serverVersion ?? shown.version ?? "–"],
       shown.serverVersion && [t`Protocol`, shown.version ?? "–"],
       shown.dropped && [t`Dropped messages`, count(shown.dropped.total)],
@@ -184,7 +175,7 @@ export async function broker({ path: [, given] }) {
         t`Disk`,
         async () => {
           await learn("./zh_disk.js");
-          return (await import("./disk_usage.js")).diskUsage(address);
+          return (await import("./disk_usage.js")).diskUsage(address, shown.status);
         },
       ],
       store: live && [t`Store`, async () => (await import("./store.js")).store(address)],

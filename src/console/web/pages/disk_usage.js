@@ -4,10 +4,24 @@ import { notice } from "../components/notices.js";
 import { card } from "../components/parts.js";
 import { figure, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
-import { bytes } from "../format.js";
+import { bytes, seconds } from "../format.js";
 import { t } from "../words.js";
 
-export async function diskUsage(address) {
+function forecast(left) {
+  if (left > 0) return t`At the present rate, the disk will be full in ${seconds(left)}.`;
+  return left < 0 ? t`At the present rate, the disk will not become full.` : t`The disk is full.`;
+}
+
+// SPACE-10. Apache's broker and earlier releases have none of these rows in their status.
+function freeSpace(status) {
+  const valueOf = (key) => status.find((row) => row.key === key)?.value;
+  const left = valueOf("diskFullInSeconds");
+  if (left === undefined) return false;
+  const sentences = [forecast(+left), valueOf("diskOldestFile"), valueOf("diskAdvice")];
+  return card(t`Free space`, h("p", sentences.filter(Boolean).join(" ")));
+}
+
+export async function diskUsage(address, status) {
   const { usage } = await ask(["brokers", address, "disk"]);
   if (!usage) return notice("info", t`This broker does not count its bytes by topic.`);
   const shares = (title, kind, rows) =>
@@ -20,6 +34,7 @@ export async function diskUsage(address) {
     ]);
   const [byTopic, byUser] = [t`Bytes on disk by topic`, t`Bytes on disk by user`];
   return [
+    freeSpace(status),
     card(byTopic, [
       shares(byTopic, t`Topic`, usage.topics),
       h(
