@@ -22,16 +22,18 @@ rmq_library(NAME store
     put_run.cc
     message_reader.cc
     queue/consume_queue.cc
-    queue/consume_queue_expiry.cc
     queue/consume_queue_mending.cc
-    queue/consume_queue_pages.cc
-    queue/consume_queue_recovery.cc
     queue/consume_queue_store.cc
-    queue/consume_queue_write_back.cc
     queue/dispatch.cc
     queue/page_repairs.cc
     queue/queue_checksums.cc
+    queue/queue_files.cc
+    queue/queue_loader.cc
+    queue/queue_pages.cc
+    queue/queue_remover.cc
+    queue/queue_search.cc
     queue/queue_snapshot.cc
+    queue/queue_table.cc
     queue/topic_deletions.cc
     record_reader.cc
     recovery/queue_replay.cc

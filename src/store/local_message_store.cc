@@ -80,7 +80,7 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
     state_.executor.Spawn(gate_, "store index", [this](Context& own) { indexer_.Run(own); });
   }
   state_.executor.Spawn(gate_, "store mending", [this](Context& own) { mender_.Run(own); });
-  state_.queues->repairs().Open();
+  state_.queues->pages().repairs().Open();
   state_.executor.Spawn(gate_, "store page repair",
                         [this](Context& own) { mender_.RepairPages(own); });
   state_.executor.Spawn(upkeep_gate_, "store retention",

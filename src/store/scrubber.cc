@@ -146,7 +146,7 @@ Result<void> Scrubber::CompareQueue(Context& ctx, const ExpectedUnits& expected)
 Result<void> Scrubber::RepairQueue(Context& ctx, const ExpectedUnits& expected) {
   RMQ_REACHED("store: the scrubber finds a queue that differs from the log");
   for (QueueOffset at = expected.from; at < expected.to && !expected.queue->removed;) {
-    RMQ_TRY(const QueueOffset next, state_.queues->CompareWithLog(ctx, expected.queue, at));
+    RMQ_TRY(const QueueOffset next, state_.queues->pages().CompareWithLog(ctx, expected.queue, at));
     RMQ_TRY(Pace(ctx, (next - at) * kDiskPage));  // Each unit's record was read.
     at = next;
   }

@@ -1,329 +1,373 @@
 #include "store/queue/consume_queue_store.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <array>
-#include <numeric>
+#include <ranges>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
-#include "runtime/remove_file.h"
 #include "store/files/concurrently.h"
-#include "store/files/file_name.h"
-#include "wire/light_queues.h"
-#include "wire/name_rules.h"
 
 namespace rmq::store {
+namespace {
 
-using runtime::Directory;
-using runtime::DirectoryEntry;
-using runtime::File;
-using runtime::OpenMode;
+// So many queues are looked at before other fibers get their turn.
+constexpr size_t kQueuesAtATime = 1000;
 
-// --- finding queues ---
-
-ConsumeQueueStore::QueueRef ConsumeQueueStore::Find(std::string_view topic,
-                                                    int32_t queue_id) const {
-  const auto found = by_name_.find(topic);
-  if (found == by_name_.end() || queue_id < 0) return nullptr;
-  const std::vector<QueueRef>& queues = found->second->queues;
-  // Queue ids are 0, 1, 2, … in nearly every topic.
-  const auto guess = static_cast<size_t>(queue_id);
-  if (guess < queues.size() && queues[guess]->queue_id() == queue_id) return queues[guess];
-  const auto at = std::ranges::lower_bound(queues, queue_id, {}, &ConsumeQueue::queue_id);
-  return at != queues.end() && (*at)->queue_id() == queue_id ? *at : nullptr;
-}
-
-ConsumeQueueStore::QueueRef ConsumeQueueStore::FindOrMake(std::string_view topic,
-                                                          int32_t queue_id) {
-  if (QueueRef found = Find(topic, queue_id)) return found;
-  RMQ_ASSERT(queue_id >= 0);
-  auto known = topics_.find(topic);
-  if (known == topics_.end()) {
-    auto made = std::make_unique<Topic>();
-    made->name = std::make_shared<const std::string>(topic);
-    known = topics_.emplace(std::string(topic), std::move(made)).first;
-    by_name_.emplace(*known->second->name, known->second.get());
-    if (wire::IsLmq(topic)) ++light_queue_count_;
+// The end of the entries of a queue, up to `end`, whose messages are synced (STORE-33).
+QueueOffset SyncedEnd(const ConsumeQueue& queue, QueueOffset end, CommitLogOffset log_synced) {
+  if (queue.last_offset() <= log_synced) return end;
+  RMQ_REACHED("store: units wait for the sync of their messages");
+  while (end > queue.written()) {
+    const ConsumeQueueUnit last = queue.window().At(end + -1);
+    if (!last.hole() && last.offset + last.size <= log_synced) break;
+    end = end + -1;
   }
-  Topic& owner = *known->second;
-  const auto at = std::ranges::lower_bound(owner.queues, queue_id, {}, &ConsumeQueue::queue_id);
-  ++queue_count_;
-  return *owner.queues.insert(at,
-                              std::make_shared<ConsumeQueue>(owner.name, queue_id, next_number_++));
+  return end;
 }
 
-std::vector<ConsumeQueueStore::QueueRef> ConsumeQueueStore::QueuesOf(std::string_view topic) const {
-  const auto found = by_name_.find(topic);
-  return found == by_name_.end() ? std::vector<QueueRef>() : found->second->queues;
+}  // namespace
+
+ConsumeQueueStore::ConsumeQueueStore(runtime::FileSystem& disk, ChecksumFiles& checksum_files,
+                                     Options options)
+    : layout_{.file_entries = options.file_units},
+      damage_(options.damage),
+      table_(layout_),
+      files_(disk, {.path = std::move(options.path),
+                    .layout = layout_,
+                    .max_open_files = options.max_open_files,
+                    .max_single_syncs = options.max_single_syncs}),
+      checksums_(checksum_files, options.file_units),
+      pages_(files_, checksums_),
+      remover_(table_, files_, checksums_) {}
+
+// --- starting ---
+
+Result<void> ConsumeQueueStore::Load(Context& ctx, const QueueLoader::Limits& limits) {
+  log_begin_ = limits.log_begin;
+  files_.set_after_crash(limits.cut);
+  QueueLoader loader(table_, files_, checksums_, pages_, limits);
+  RMQ_TRY(loader.LoadAll(ctx));
+  uncut_ = loader.TakeUncut();
+  return {};
 }
 
-std::vector<std::string> ConsumeQueueStore::Topics() const {
-  std::vector<std::string> names;
-  names.reserve(topics_.size());
-  for (const auto& [name, topic] : topics_) names.push_back(name);
-  return names;
-}
-
-std::vector<ConsumeQueueStore::QueueRef> ConsumeQueueStore::LightQueues(std::string_view prefix,
-                                                                        std::string_view after,
-                                                                        size_t count) const {
-  std::vector<QueueRef> queues;
-  auto at = after < prefix ? topics_.lower_bound(prefix) : topics_.upper_bound(after);
-  for (; at != topics_.end() && at->first.starts_with(prefix) && queues.size() < count; ++at) {
-    queues.push_back(at->second->queues.front());
+void ConsumeQueueStore::Restore(const QueueSnapshot& snapshot, SavedChecksums checksums, bool cut) {
+  log_begin_ = snapshot.log_begin;
+  files_.set_after_crash(cut);
+  for (const QueueState& state : snapshot.queues) {
+    const QueueRef queue = FindOrMake(state.topic, state.queue_id);
+    queue->Loaded(state.first, state.min, state.max, state.last_offset);
+    queue->Expire(state.min, state.front);
   }
-  return queues;
-}
-
-ConsumeQueueStore::Totals ConsumeQueueStore::totals() const {
-  RMQ_ASSERT(by_name_.size() == topics_.size());
-  RMQ_SIM_ASSERT(std::transform_reduce(topics_.begin(), topics_.end(), size_t{0}, std::plus(),
-                                       [](const auto& topic) {
-                                         return topic.second->queues.size();
-                                       }) == queue_count_);
-  RMQ_SIM_ASSERT(std::cmp_equal(
-      std::ranges::count_if(topics_, [](const auto& topic) { return wire::IsLmq(topic.first); }),
-      light_queue_count_));
-  Totals totals;
-  for (const auto& [name, topic] : topics_) {
-    RMQ_SIM_ASSERT(!topic->queues.empty());
-    for (const QueueRef& queue : topic->queues) {
-      RMQ_ASSERT(!queue->removed);
-      RMQ_ASSERT(queue->max() <= queue->next());
-      RMQ_SIM_ASSERT(queue->min() <= queue->max());
-      RMQ_SIM_ASSERT(queue->written() <= queue->max());
-      totals.offset_sum += static_cast<uint64_t>(queue->max().value);
-      totals.first_sum += static_cast<uint64_t>(FileOf(queue->min()));
-      if (queue->max().value > 0) ++totals.filled_count;
-    }
+  for (const QueueChecksums::Saved& saved : checksums) {
+    if (const QueueRef queue = Find(saved.topic, saved.queue_id)) checksums_.Restore(queue, saved);
   }
-  return totals;
 }
 
-std::string ConsumeQueueStore::FileName(int64_t file) const {
-  return OffsetFileName(file * file_bytes());
+void ConsumeQueueStore::Forget() {
+  table_.ForEach([&](const QueueRef& queue) { pages_.Forget(*queue); });
+  table_.RemoveAll();
+  files_.ForgetAll();
+  uncut_.clear();
 }
 
-std::string ConsumeQueueStore::QueuePath(const ConsumeQueue& queue) const {
-  return fmt::format("{}/{}/{}", options_.path, queue.topic(), queue.queue_id());
+Result<std::vector<QueueState>> ConsumeQueueStore::LoadExpired(Context& ctx,
+                                                               const QueueLoader::Limits& limits) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  Forget();
+  QueueLoader loader(table_, files_, checksums_, pages_, limits);
+  RMQ_TRY(std::vector<QueueState> others, loader.LoadExpired(ctx));
+  uncut_ = loader.TakeUncut();
+  return others;
 }
 
-std::string ConsumeQueueStore::PathOf(const ConsumeQueue& queue, QueueOffset at) const {
-  return fmt::format("{}/{}", QueuePath(queue), FileName(FileOf(at)));
+Result<void> ConsumeQueueStore::RemoveFilesOf(Context& ctx, const std::vector<QueueState>& others) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  for (const QueueState& other : others)
+    RMQ_TRY(remover_.RemoveFiles(ctx, other.topic, other.queue_id));
+  return {};
 }
 
-// --- units ---
-
-void ConsumeQueueStore::Append(const QueueRef& queue, const ConsumeQueueUnit& unit) {
-  queue->Append(unit);
-  if (queue->removed) return;
-  queue->Unlink();
-  warm_.PushBack(*queue);
-  if (queue->listed_dirty) return;
-  queue->listed_dirty = true;
-  dirty_.push_back(queue);
+// A hole in front of `end` says in its file where it ends.
+void ConsumeQueueStore::MakeExpired(const QueueRef& queue, QueueOffset end) {
+  queue->Restart(end + -1);
+  Append(queue, ConsumeQueueUnit::Hole());
+  queue->Expire(end, CommitLogOffset{-1});
 }
 
-Result<void> ConsumeQueueStore::Read(Context* ctx, const QueueRef& queue, QueueOffset from,
-                                     size_t count, std::vector<ConsumeQueueUnit>& out,
-                                     Tick repair_deadline) {
-  const QueueOffset end = std::min(queue->max(), from + static_cast<int64_t>(count));
-  while (from < end && from < queue->window().begin()) {
-    if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
-    // Units in front of the window are in files. The window may move while the disk is read.
-    RMQ_TRY(const Page page, IntactPage(*ctx, queue, from, repair_deadline));
-    // They were deleted or cut, or have expired, perhaps before they were written (STORE-94).
-    if (queue->removed || from >= page.end()) return {};
-    for (const QueueOffset to = std::min(end, page.end()); from < to; from = from + 1) {
-      out.push_back(DecodeUnit(&page.bytes[static_cast<size_t>(from - page.begin) * kUnitSize]));
-    }
+// --- checkpoints ---
+
+Result<void> ConsumeQueueStore::WriteBack(Context& ctx, const WriteBackLimits& limits) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  RMQ_TRY(files_.OpenRoot(ctx));
+  std::vector<QueueRef> dirty = table_.TakeDirty();
+  // A queue that can't be written keeps no other from its file.
+  Result<void> failure;
+  RMQ_TRY(Concurrently(ctx, kQueueFilesAtATime, dirty, [&](Context& own, const QueueRef& queue) {
+    if (queue->removed) return Result<void>();
+    Result<void> written = files_.NoteWrite(queue, WriteBackQueue(own, queue, limits.log_synced));
+    if (!written.has_value() && failure.has_value()) failure = std::move(written);
+    return Result<void>();
+  }));
+  table_.FinishWriteBack(dirty, limits.hot_begin);
+  pages_.WriteRepairedPages(ctx);
+  return failure;
+}
+
+Result<void> ConsumeQueueStore::WriteBackQueue(Context& ctx, const QueueRef& queue,
+                                               CommitLogOffset log_synced) {
+  RMQ_ASSERT(changing_files_.locked());
+  RMQ_TRY(remover_.RemoveLeftoverOf(ctx, *queue));
+  if (queue->written() < queue->first()) {
+    RMQ_REACHED("store: units expired before their file could be written");
+    pages_.Forget(*queue);
+    RMQ_TRY(remover_.RemoveFiles(ctx, queue->topic(), queue->queue_id()));
+    queue->set_written(queue->first());
   }
-  // Deleted or started over meanwhile.
-  if (queue->removed || queue->max() < end) return {};
-  for (; from < end; from = from + 1) {
-    if (from < queue->window().begin())
-      return Read(ctx, queue, from, static_cast<size_t>(end - from), out, repair_deadline);
-    out.push_back(queue->window().At(from));
+  while (queue->dirty() && !queue->removed) {
+    const QueueOffset file_end = layout_.FileBegin(layout_.FileOf(queue->written()) + 1);
+    const QueueOffset to = SyncedEnd(*queue, std::min(queue->max(), file_end), log_synced);
+    if (to == queue->written()) return {};
+    // STORE-33.
+    RMQ_SIM_ASSERT(queue->window().At(to + -1).offset < log_synced ||
+                   queue->window().At(to + -1).hole());
+    RMQ_TRY(pages_.WriteEntries(ctx, queue, to));
   }
   return {};
 }
 
-Result<void> ConsumeQueueStore::ReadFile(Context& ctx, const ConsumeQueue& queue, int64_t number,
-                                         QueueOffset from, std::span<std::byte> into) {
-  RMQ_TRY(const auto file, OpenToRead(ctx, queue, number));
-  const auto at = static_cast<uint64_t>(from - FileBegin(number)) * kUnitSize;
-  return runtime::ReadFully(ctx, *file, at, into);
+Result<void> ConsumeQueueStore::Sync(Context& ctx) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  RMQ_TRY(remover_.RemoveLeftovers(ctx));
+  return files_.Sync(ctx);
 }
 
-// --- files ---
+QueueSnapshot ConsumeQueueStore::Snapshot(CommitLogOffset position) const {
+  QueueSnapshot snapshot{.position = position,
+                         .log_begin = log_begin_,
+                         .file_units = layout_.file_entries,
+                         .queues = {}};
+  snapshot.queues.reserve(queue_count());
+  table_.ForEach([&](const QueueRef& queue) {
+    if (queue->max().value > 0) snapshot.queues.push_back(StateOf(*queue));
+  });
+  return snapshot;
+}
 
-Result<std::shared_ptr<File>> ConsumeQueueStore::OpenToRead(Context& ctx, const ConsumeQueue& queue,
-                                                            int64_t file) {
-  const OpenFiles::Key key{.owner = queue.number(), .number = file};
-  if (auto open = open_files_.Find(key)) return open;
-  RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, QueuePath(queue), /*create=*/false));
-  RMQ_TRY(auto opened, directory->Open(ctx, FileName(file), OpenMode::kReadWrite));
-  return open_files_.Add(key, std::move(opened));
+std::string ConsumeQueueStore::EncodeChecksums() const {
+  std::string bytes = checksums_.EncodeHeader();
+  table_.ForEach([&](const QueueRef& queue) { checksums_.AppendQueue(queue, bytes); });
+  return bytes;
+}
+
+// --- truncating ---
+
+Result<void> ConsumeQueueStore::TruncateTo(Context& ctx, CommitLogOffset end) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  if (queue_count() == 0) log_begin_ = std::min(log_begin_, end);
+  std::vector<QueueRef> affected;
+  table_.ForEach([&](const QueueRef& queue) {
+    RMQ_ASSERT(!queue->dirty());
+    if (queue->last_offset() > end) affected.push_back(queue);
+  });
+  return Concurrently(ctx, kQueueFilesAtATime, affected, [&](Context& own, const QueueRef& queue) {
+    return TruncateQueue(own, queue, end);
+  });
+}
+
+UncutQueue ConsumeQueueStore::UncutOf(const QueueRef& queue) const {
+  UncutQueue uncut{queue->topic(), queue->queue_id(), queue, {}};
+  // Those in front may be gone.
+  const int64_t first = std::max(layout_.FileOf(queue->first()), layout_.FirstFileToKeep(*queue));
+  for (int64_t file = first; layout_.FileBegin(file) < queue->written(); ++file) {
+    uncut.files.push_back(file);
+  }
+  return uncut;
+}
+
+Result<void> ConsumeQueueStore::TruncateQueue(Context& ctx, const QueueRef& queue,
+                                              CommitLogOffset end) {
+  RMQ_TRY(const QueueOffset cut, FindCut(ctx, pages_, queue, end));
+  CommitLogOffset last_end;
+  std::vector<ConsumeQueueUnit> entries;
+  for (QueueOffset at = cut; at > queue->min() && last_end.value == 0; at = at + -1) {
+    entries.clear();
+    RMQ_TRY(Read(&ctx, queue, at + -1, 1, entries));
+    if (!entries[0].hole()) last_end = entries[0].offset + entries[0].size;
+  }
+  UncutQueue uncut = UncutOf(queue);
+  if (cut.value == 0) {
+    RMQ_REACHED("store: truncation takes all of a queue");
+    ForgetQueue(queue);
+    uncut.queue = nullptr;
+  } else {
+    RMQ_TRY(pages_.CutTo(ctx, queue, cut, last_end));
+  }
+  uncut_.push_back(std::move(uncut));
+  return {};
+}
+
+Result<void> ConsumeQueueStore::CutFiles(Context& ctx) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  RMQ_TRY(files_.OpenRoot(ctx));
+  std::vector<UncutQueue> uncut = std::move(uncut_);
+  uncut_.clear();
+  return Concurrently(ctx, kQueueFilesAtATime, uncut, [&](Context& own, const UncutQueue& queue) {
+    return queue.queue != nullptr ? files_.Cut(own, queue.queue, queue.files)
+                                  : remover_.RemoveFiles(own, queue.topic, queue.queue_id);
+  });
+}
+
+Result<void> ConsumeQueueStore::CutQueueTo(Context& ctx, const QueueRef& queue, QueueOffset end) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  const UncutQueue uncut = UncutOf(queue);
+  const bool is_unwritten = queue->written() <= queue->first();
+  RMQ_TRY(pages_.CutTo(ctx, queue, end, queue->last_offset()));
+  return is_unwritten || uncut.files.empty() ? Result<void>() : files_.Cut(ctx, queue, uncut.files);
+}
+
+// --- expiring ---
+
+Result<std::vector<ConsumeQueueStore::Front>> ConsumeQueueStore::FindFronts(
+    Context& ctx, CommitLogOffset log_begin) {
+  // A page that is being written anew has zeros for a moment: messages that expired long ago.
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  std::vector<QueueRef> queues;
+  std::vector<Front> fronts;
+  table_.ForEach([&](const QueueRef& queue) {
+    const bool known = queue->front() >= log_begin || queue->min() == queue->max();
+    if (!known) queues.push_back(queue);
+  });
+  size_t looked_at = 0;
+  const Tick repair_deadline = ctx.Now() + kRepairWaitUnderLock;
+  for (const QueueRef& queue : queues) {
+    if (++looked_at % kQueuesAtATime == 0) RMQ_TRY(ctx.Yield());
+    if (queue->removed) continue;
+    // Behind its last message there is nothing to look for.
+    if (queue->last_offset().value > 0 && queue->last_offset() <= log_begin) {
+      RMQ_REACHED("store: all messages of a queue have expired");
+      fronts.push_back({.queue = queue, .min = queue->max()});
+      continue;
+    }
+    Result<Front> front = FindFront(ctx, pages_, queue, log_begin, repair_deadline);
+    if (front.has_value()) {
+      fronts.push_back(std::move(*front));
+    } else if (!IsErrorOfOneQueue(front.error())) {
+      return Fail(std::move(front).error());
+    } else {
+      // It keeps its front, because one queue that can't be read must not keep the log from
+      // expiring. No snapshot may have that front.
+      RMQ_REACHED("store: the front of a queue can't be found");
+      files_.NoteDamage();
+    }
+  }
+  return fronts;
+}
+
+Result<ConsumeQueueStore::Front> ConsumeQueueStore::FindFloor(Context& ctx, const QueueRef& queue,
+                                                              CommitLogOffset floor) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  return FindFront(ctx, pages_, queue, floor, ctx.Now() + kRepairWaitUnderLock);
+}
+
+void ConsumeQueueStore::SetFronts(const std::vector<Front>& fronts, CommitLogOffset log_begin) {
+  for (const Front& front : fronts) {
+    ConsumeQueue& queue = *front.queue;
+    if (queue.removed || front.min < queue.min()) continue;
+    // What was its end may have a message by now.
+    const bool unknown = front.position.value < 0 && front.min < queue.max();
+    RMQ_SOMETIMES("store: an expired queue got a message meanwhile", unknown);
+    queue.Expire(front.min, unknown ? CommitLogOffset{-1} : front.position);
+  }
+  log_begin_ = std::max(log_begin_, log_begin);
+}
+
+Result<void> ConsumeQueueStore::Expire(Context& ctx, CommitLogOffset log_begin) {
+  if (log_begin <= log_begin_) return {};
+  RMQ_TRY(const std::vector<Front> fronts, FindFronts(ctx, log_begin));
+  SetFronts(fronts, log_begin);
+  return {};
+}
+
+std::vector<ConsumeQueueStore::QueueRef> ConsumeQueueStore::QueuesWithExpiredFiles() const {
+  std::vector<QueueRef> queues;
+  table_.ForEach([&](const QueueRef& queue) {
+    if (layout_.FileOf(queue->first()) < layout_.FirstFileToKeep(*queue)) queues.push_back(queue);
+  });
+  return queues;
+}
+
+Result<void> ConsumeQueueStore::RemoveExpired(Context& ctx, const QueueRef& queue) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  if (queue->removed) return {};
+  const QueueOffset first = layout_.FileBegin(layout_.FirstFileToKeep(*queue));
+  if (files_.IsUnwritten(*queue) && queue->written() < first) {
+    // All of its files go before the next one is written.
+    queue->set_first(first);
+    return {};
+  }
+  RMQ_TRY(files_.RemoveExpired(ctx, queue));
+  checksums_.RemoveExpired(ctx, *queue);
+  return {};
 }
 
 // --- removing ---
 
+void ConsumeQueueStore::ForgetQueue(const QueueRef& queue) {
+  table_.Remove(queue);
+  pages_.Forget(*queue);
+}
+
 Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic,
                                             UniqueFunction<Result<void>(Context&)> forgotten) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
-  const auto found = topics_.find(topic);
-  if (found == topics_.end()) return {};
-  const std::unique_ptr<Topic> removed = std::move(found->second);
-  by_name_.erase(*removed->name);
-  topics_.erase(found);
-  RMQ_ASSERT(queue_count_ >= removed->queues.size());
-  queue_count_ -= removed->queues.size();
-  if (wire::IsLmq(*removed->name)) --light_queue_count_;
-  for (const QueueRef& queue : removed->queues) {
-    queue->removed = true;
-    queue->Unlink();
-    open_files_.ForgetOwner(queue->number());
-    leftovers_.emplace(queue->topic(), queue->queue_id());
+  const std::vector<QueueRef> queues = QueuesOf(topic);
+  if (queues.empty()) return {};
+  for (const QueueRef& queue : std::views::reverse(queues)) {
+    ForgetQueue(queue);
+    remover_.AddLeftover(queue->topic(), queue->queue_id());
   }
-  // New queues of the topic must not find the old files: these go whatever it says.
-  const Result<void> noted = forgotten(ctx);
+  // New queues of the topic must not find the old files, so these go even if the call fails.
+  Result<void> noted = forgotten(ctx);
   Context finishing = ctx.WithoutEnd();
-  for (const QueueRef& queue : removed->queues) {
-    RMQ_TRY(RemoveFiles(finishing, *removed->name, queue->queue_id()));
-  }
-  RMQ_TRY(const auto all, files_.OpenDirectory(finishing, options_.path, /*create=*/true));
-  Result<std::unique_ptr<Directory>> directory =
-      all->OpenDirectory(finishing, *removed->name, /*create=*/false);
-  RMQ_SOMETIMES("store: a topic is deleted before it has files", !directory.has_value());
-  if (!directory.has_value()) return noted;  // Nothing of it had been written yet.
-  for (const QueueRef& queue : removed->queues) {
-    static_cast<void>((*directory)->Remove(finishing, fmt::format("{}", queue->queue_id())));
-  }
-  // New queues of the topic, or foreign files, may keep it from being empty: then it stays.
-  static_cast<void>(all->Remove(finishing, *removed->name));
-  RMQ_TRY(Synced(all->Sync(finishing)));
+  for (const QueueRef& queue : queues) RMQ_TRY(remover_.RemoveLeftoverOf(finishing, *queue));
+  RMQ_TRY(remover_.RemoveTopicDirectory(finishing, queues.front()->topic(), queues));
   return noted;
 }
 
-void ConsumeQueueStore::Forget() {
-  for (const auto& [name, topic] : topics_) {
-    for (const QueueRef& queue : topic->queues) {
-      queue->removed = true;
-      queue->Unlink();
-      open_files_.ForgetOwner(queue->number());
-    }
-  }
-  by_name_.clear();
-  topics_.clear();
-  dirty_.clear();
-  unsynced_.clear();
-  unwritten_.clear();
-  uncut_.clear();
-  failing_.clear();
-  checksums_.Clear();
-  repaired_.clear();
-  queue_count_ = light_queue_count_ = 0;
-  after_crash_ = false;
-  found_damage_ = false;
+Result<void> ConsumeQueueStore::RemoveQueue(Context& ctx, const QueueRef& queue,
+                                            const std::function<void()>& forgotten) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  if (queue->removed || !queue->expired()) return {};
+  RMQ_REACHED("store: an expired queue is removed");
+  ForgetQueue(queue);
+  forgotten();
+  remover_.AddLeftover(queue->topic(), queue->queue_id());
+  RMQ_TRY(remover_.RemoveLeftoverOf(ctx, *queue));
+  return remover_.RemoveDirectory(ctx, *queue);
 }
 
-void ConsumeQueueStore::ForgetQueue(const QueueRef& queue) {
-  queue->removed = true;
+Result<void> ConsumeQueueStore::ForgetQueues(
+    Context& ctx, const std::vector<QueueRef>& queues,
+    const std::function<bool(const ConsumeQueue&)>& may_go) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  for (const QueueRef& queue : queues) {
+    if (queue->removed || queue->next() != queue->max() || !may_go(*queue)) continue;
+    ForgetQueue(queue);
+    remover_.AddLeftover(queue->topic(), queue->queue_id());
+  }
+  return {};
+}
+
+Result<void> ConsumeQueueStore::RestartQueue(Context& ctx, const QueueRef& queue, QueueOffset at) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  RMQ_REACHED("store: a queue starts over");
+  pages_.Forget(*queue);
+  queue->Restart(at);
   queue->Unlink();
-  ForgetFiles(queue);
-  const auto topic = topics_.find(queue->topic());
-  RMQ_ASSERT(topic != topics_.end());
-  std::erase(topic->second->queues, queue);
-  --queue_count_;
-  if (!topic->second->queues.empty()) return;
-  if (wire::IsLmq(queue->topic())) --light_queue_count_;
-  by_name_.erase(*topic->second->name);
-  topics_.erase(topic);
-}
-
-// Removes the files of a queue, durably. The directory stays.
-Result<void> ConsumeQueueStore::RemoveFiles(Context& ctx, const std::string& topic,
-                                            int32_t queue_id) {
-  const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
-  Result<std::unique_ptr<Directory>> directory = files_.OpenDirectory(ctx, path, /*create=*/false);
-  if (!directory.has_value()) {
-    if (directory.error().code() != ErrorCode::kNotFound) return Fail(std::move(directory).error());
-    leftovers_.erase({topic, queue_id});
-    return {};
-  }
-  RMQ_TRY(const auto entries, (*directory)->List(ctx));
-  bool removed = false;
-  for (const DirectoryEntry& entry : entries) {
-    if (entry.is_directory || !ParseOffsetFileName(entry.name).has_value()) continue;
-    RMQ_TRY(runtime::RemoveIfExists(ctx, **directory, entry.name));
-    removed = true;
-  }
-  if (removed) {
-    RMQ_TRY(Synced((*directory)->Sync(ctx)));
-    checksums_.RemoveSealed(ctx, topic, queue_id);
-  }
-  leftovers_.erase({topic, queue_id});
-  return {};
-}
-
-bool ConsumeQueueStore::HasLeftovers(std::string_view topic) const {
-  return std::ranges::any_of(leftovers_, [&](const auto& queue) { return queue.first == topic; });
-}
-
-// Fails only if a sync does: a file that can't be removed must not stop checkpoints.
-Result<void> ConsumeQueueStore::RemoveLeftovers(Context& ctx) {
-  RMQ_TRY(RemoveLightLeftovers(ctx));
-  for (const auto& [topic, queue_id] : std::vector(leftovers_.begin(), leftovers_.end())) {
-    Result<void> removed = RemoveFiles(ctx, topic, queue_id);
-    if (sync_failed_) return removed;
-  }
-  return {};
-}
-
-// There may be thousands, so they go with their directories, and one sync covers them all. A queue
-// whose name is in use again, or whose directories stay, is left to RemoveFiles.
-Result<void> ConsumeQueueStore::RemoveLightLeftovers(Context& ctx) {
-  std::vector<std::string> names;
-  for (const auto& [topic, queue_id] : leftovers_) {
-    if (wire::IsLiteQueue(topic) && !topics_.contains(topic)) names.push_back(topic);
-  }
-  if (names.empty()) return {};
-  RMQ_TRY(OpenRoot(ctx));
-  std::vector<std::string> removed;
-  RMQ_TRY(Concurrently(ctx, kFilesAtATime, names, [&](Context& own, const std::string& name) {
-    if (RemoveLightQueueUnsynced(own, name).has_value()) removed.push_back(name);
-    return own.Check();
-  }));
-  RMQ_TRY(Synced(root_->Sync(ctx)));
-  for (std::string& name : removed) leftovers_.erase({std::move(name), 0});
-  return {};
-}
-
-Result<void> ConsumeQueueStore::RemoveLightQueueUnsynced(Context& ctx, const std::string& name) {
-  RMQ_TRY(const auto topic, root_->OpenDirectory(ctx, name, /*create=*/false));
-  RMQ_TRY(const auto queue, topic->OpenDirectory(ctx, "0", /*create=*/false));
-  RMQ_TRY(const auto entries, queue->List(ctx));
-  // Only a full file has checksums of its own. RemoveFiles removes these, too.
-  const bool is_small = entries.size() == 1 && entries[0].name == FileName(0);
-  if (!is_small) RMQ_TRY(RemoveFiles(ctx, name, 0));
-  if (is_small) RMQ_TRY(queue->Remove(ctx, entries[0].name));
-  RMQ_TRY(topic->Remove(ctx, "0"));
-  return root_->Remove(ctx, name);
-}
-
-// They are about to go.
-void ConsumeQueueStore::ForgetFiles(const QueueRef& queue) {
-  checksums_.Forget(*queue);
-  ForgetRepairedPages(*queue, QueueOffset{0});
-  open_files_.ForgetOwner(queue->number());
-  auto next = unsynced_.lower_bound({.owner = queue->number(), .number = 0});
-  while (next != unsynced_.end() && next->first.owner == queue->number()) {
-    next = unsynced_.erase(next);
-  }
+  return files_.NoteWrite(queue, remover_.RemoveFiles(ctx, queue->topic(), queue->queue_id()));
 }
 
 }  // namespace rmq::store

@@ -21,7 +21,7 @@ Result<std::optional<ConsumeQueueUnit>> QueueMender::FindMessage(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at,
     const ConsumeQueueUnit& unit, const Error& why) {
   const uint64_t cuts = state_.hot.resets();
-  RMQ_TRY(state_.queues->CompareWithLog(ctx, queue, at));
+  RMQ_TRY(state_.queues->pages().CompareWithLog(ctx, queue, at));
   std::vector<ConsumeQueueUnit> units;
   RMQ_TRY(state_.queues->Read(&ctx, queue, at, 1, units));
   if (state_.hot.resets() != cuts)
@@ -34,9 +34,10 @@ Result<std::optional<ConsumeQueueUnit>> QueueMender::FindMessage(
 }
 
 void QueueMender::RepairPages(Context& ctx) {
-  state_.queues->repairs().Serve(ctx, [this](Context& own, const PageRepairs::Request& request) {
-    return RepairPage(own, request);
-  });
+  state_.queues->pages().repairs().Serve(ctx,
+                                         [this](Context& own, const PageRepairs::Request& request) {
+                                           return RepairPage(own, request);
+                                         });
 }
 
 // If the page has grown or changed meanwhile, what was found serves as hints for the next round.
@@ -44,14 +45,14 @@ Result<void> QueueMender::RepairPage(Context& ctx, const PageRepairs::Request& r
   const ConsumeQueueStore::QueueRef& queue = request.queue;
   for (std::vector<ConsumeQueueUnit> right;;) {
     RMQ_TRY(state_.CheckUsable());
-    RMQ_TRY(const ConsumeQueueStore::Page page, state_.queues->ReadPage(ctx, queue, request.page));
+    RMQ_TRY(const QueuePages::Page page, state_.queues->pages().ReadPage(ctx, queue, request.page));
     if (page.bytes.empty() || (page.intact && !request.even_if_intact)) return {};
-    const std::vector<ConsumeQueueUnit> read = page.Units();
+    const std::vector<ConsumeQueueUnit> read = page.Entries();
     std::vector<ConsumeQueueUnit> hints = read;
     std::copy_n(right.begin(), std::min(right.size(), hints.size()), hints.begin());
     RMQ_TRY(right, search_.RightUnits(ctx, queue, page.begin, hints, page.intact));
     if (page.intact && right == read) return {};
-    RMQ_TRY(const bool replaced, state_.queues->ReplacePage(ctx, queue, page, right));
+    RMQ_TRY(const bool replaced, state_.queues->pages().ReplacePage(ctx, queue, page, right));
     RMQ_SOMETIMES("store: a page changes during its repair", !replaced);
     if (!replaced) continue;
     if (right == read) return {};
@@ -96,9 +97,10 @@ Result<void> QueueMender::MendNextStretch(Context& ctx) {
 
 // The checkpoint saves their checksums, too. The file of a page that stays is looked at again.
 Result<void> QueueMender::WriteRepairedPages(Context& ctx) {
-  if (!state_.queues->has_repaired_pages()) return {};
+  if (!state_.queues->pages().has_repaired_pages()) return {};
   RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/false));
-  return state_.queues->repaired_page_failed() ? ctx.SleepFor(kMendingPause) : Result<void>();
+  return state_.queues->pages().repaired_page_failed() ? ctx.SleepFor(kMendingPause)
+                                                       : Result<void>();
 }
 
 // A queue that was rebuilt without a message has a hole for it, begins behind it or ends before it.
