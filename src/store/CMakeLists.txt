@@ -22,7 +22,6 @@ rmq_library(NAME store
     put_run.cc
     message_reader.cc
     queue/consume_queue.cc
-    queue/consume_queue_mending.cc
     queue/consume_queue_store.cc
     queue/dispatch.cc
     queue/page_repairs.cc

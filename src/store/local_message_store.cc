@@ -79,7 +79,8 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
   if (state_.index != nullptr) {
     state_.executor.Spawn(gate_, "store index", [this](Context& own) { indexer_.Run(own); });
   }
-  state_.executor.Spawn(gate_, "store mending", [this](Context& own) { mender_.Run(own); });
+  state_.executor.Spawn(gate_, "store file check",
+                        [this](Context& own) { mender_.CheckFiles(own); });
   state_.queues->pages().repairs().Open();
   state_.executor.Spawn(gate_, "store page repair",
                         [this](Context& own) { mender_.RepairPages(own); });

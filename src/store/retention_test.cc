@@ -1274,7 +1274,7 @@ SIM_TEST(Retention, LeavesAQueueWhatLiesBehindAFileThatIsBeingSearched) {
     SetUse(sim.disk(), 85);
     store->SetRetention(retention);
     ASSERT_TRUE(ctx.SleepFor(delay).has_value());
-    ASSERT_FALSE(store->Get(ctx, {.topic = "T", .from = QueueOffset{30}}).has_value());
+    ASSERT_TRUE(store->Get(ctx, {.topic = "T", .from = QueueOffset{30}}).has_value());
     ASSERT_TRUE(ctx.SleepFor(minutes(1)).has_value());
     EXPECT_EQ(store->Stats().forced_file_count, 2);
     sim.disk().SetCapacity(uint64_t{1} << 40);

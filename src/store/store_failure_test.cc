@@ -626,14 +626,14 @@ SIM_TEST(StoreFailure, AnswersWhoWaitsForTheDeletionOfATopic) {
   }
 }
 
-SIM_TEST(StoreFailure, ReadErrorsAreAnsweredAndTheNextReadMaySucceed) {
+// STORE-95: the repair reads the page again before it searches the log.
+SIM_TEST(StoreFailure, OneFailedReadOfAQueueFailsNoPull) {
   auto store = OpenStore(ctx, sim.runtime());
   for (int i = 0; i < 100; ++i) {
     store->Put(ctx, TestMessage("a", 0, std::string(200, 'x'))).value();
   }
   ASSERT_TRUE(ctx.SleepFor(seconds(5)).has_value());
   sim.disk().FailNthOperation(1);
-  EXPECT_EQ(store->Get(ctx, {.topic = "a"}).error().code(), ErrorCode::kIoError);
   EXPECT_EQ(store->Get(ctx, {.topic = "a"}).value().status, GetStatus::kFound);
   EXPECT_TRUE(store->Close(ctx).has_value());
 }

@@ -915,7 +915,7 @@ SIM_TEST_SEEDS(QueueDamage, IsMadeGoodAlsoIfThePowerGoesMeanwhile, /*seeds=*/60)
   // Not of the newest file: a start looks at that, whatever a snapshot says.
   const char* file = "store/consumequeue/T/0/00000000000000000000";
   ASSERT_TRUE(sim.disk().BreakSector(file, 0).has_value());
-  EXPECT_FALSE(store->Get(ctx, {.topic = "T"}).has_value());
+  EXPECT_TRUE(store->Get(ctx, {.topic = "T"}).has_value());
   const auto pause = sim.runtime().random().Draw("test: pause", 1, 2'000);
   ASSERT_TRUE(ctx.SleepFor(microseconds(pause)).has_value());
   sim.disk().CutPower();
@@ -996,12 +996,15 @@ SIM_TEST(QueueDamage, OfASizeHidesNoMessage) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
-// STORE-93: the second file of the queue can't be read.
+// STORE-93: the second file of the queue can't be read, and a bad sector of the log delays its
+// repair.
 SIM_TEST(QueueDamage, HidesNoMessageInFrontOfIt) {
   const BadSectors bad(ctx, sim, 16);
   const char* file = "store/consumequeue/T/0/00000000000000000320";
   ASSERT_TRUE(sim.disk().BreakSector(file, 0).has_value());
   auto store = OpenStore(ctx, sim.runtime(), bad.options);
+  const auto in_log = static_cast<uint64_t>(bad.stored[19].at.value);
+  ASSERT_TRUE(sim.disk().BreakSector("store/commitlog/00000000000000000000", in_log).has_value());
   sim.disk().DropCache();
   const auto got = store->Get(ctx, {.topic = "T", .from = {12}});
   ASSERT_TRUE(got.has_value()) << got.error().ToString();

@@ -14,6 +14,8 @@ namespace {
 
 // So many queues are looked at before other fibers get their turn.
 constexpr size_t kQueuesAtATime = 1000;
+// How long the search for a front waits for repairs, while checkpoints wait for the search.
+constexpr seconds kRepairWaitUnderLock{2};
 
 // The end of the entries of a queue, up to `end`, whose messages are synced (STORE-33).
 QueueOffset SyncedEnd(const ConsumeQueue& queue, QueueOffset end, CommitLogOffset log_synced) {
@@ -102,6 +104,8 @@ void ConsumeQueueStore::MakeExpired(const QueueRef& queue, QueueOffset end) {
 Result<void> ConsumeQueueStore::WriteBack(Context& ctx, const WriteBackLimits& limits) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   RMQ_TRY(files_.OpenRoot(ctx));
+  // These come first, because new entries may need the file or the block that they repair.
+  pages_.WriteRepairedPages(ctx);
   std::vector<QueueRef> dirty = table_.TakeDirty();
   // A queue that can't be written keeps no other from its file.
   Result<void> failure;
@@ -112,7 +116,6 @@ Result<void> ConsumeQueueStore::WriteBack(Context& ctx, const WriteBackLimits& l
     return Result<void>();
   }));
   table_.FinishWriteBack(dirty, limits.hot_begin);
-  pages_.WriteRepairedPages(ctx);
   return failure;
 }
 
@@ -232,7 +235,6 @@ Result<void> ConsumeQueueStore::CutQueueTo(Context& ctx, const QueueRef& queue, 
 
 Result<std::vector<ConsumeQueueStore::Front>> ConsumeQueueStore::FindFronts(
     Context& ctx, CommitLogOffset log_begin) {
-  // A page that is being written anew has zeros for a moment: messages that expired long ago.
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   std::vector<QueueRef> queues;
   std::vector<Front> fronts;
@@ -368,6 +370,66 @@ Result<void> ConsumeQueueStore::RestartQueue(Context& ctx, const QueueRef& queue
   queue->Restart(at);
   queue->Unlink();
   return files_.NoteWrite(queue, remover_.RemoveFiles(ctx, queue->topic(), queue->queue_id()));
+}
+
+// --- repairing ---
+
+Result<void> ConsumeQueueStore::CheckSuspects(Context& ctx) {
+  Result<void> outcome;
+  for (const auto& [queue, file] : files_.TakeSuspects()) {
+    Result<void> checked = pages_.CheckFile(ctx, queue, file);
+    if (checked.has_value()) checked = FindFrontAgain(ctx, queue);
+    RMQ_SOMETIMES("store: a file of a queue can be read again", checked.has_value());
+    if (checked.has_value()) continue;
+    files_.NoteSuspect(queue, file);
+    outcome = std::move(checked);
+  }
+  return outcome;
+}
+
+// Messages may have expired while their entries could not be read.
+Result<void> ConsumeQueueStore::FindFrontAgain(Context& ctx, const QueueRef& queue) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  if (queue->removed) return {};
+  // HA-15: the first message is corrupt, not expired. Readers must not begin behind its hole.
+  if (damage_ != nullptr && queue->front() >= log_begin_ &&
+      damage_->Find(queue->front()) != nullptr) {
+    return {};
+  }
+  // If it meets a bad page, that file is a suspect, and its check comes here again.
+  const Result<Front> front = FindFront(ctx, pages_, queue, log_begin_, QueuePages::kNoRepair);
+  if (front.has_value()) SetFronts({*front}, log_begin_);
+  return {};
+}
+
+Result<bool> ConsumeQueueStore::LacksEntry(Context& ctx, const QueueRef& queue, QueueOffset at) {
+  if (at < queue->min() || at >= queue->max()) return true;
+  std::vector<ConsumeQueueUnit> entries;
+  RMQ_TRY(Read(&ctx, queue, at, 1, entries));
+  return !entries.empty() && entries[0].hole();
+}
+
+Result<void> ConsumeQueueStore::RestoreEntry(Context& ctx, const QueueRef& queue, QueueOffset at,
+                                             const ConsumeQueueUnit& entry, int64_t most_holes) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  if (queue->removed || entry.offset < log_begin_) return {};
+  if (queue->next() == QueueOffset{0}) queue->Restart(at);
+  if (queue->first() - at > most_holes || at - queue->max() > most_holes) return {};
+  if (at >= queue->max()) {
+    // Later messages that have such offsets, or smaller ones, keep them.
+    if (queue->next() > queue->max() || queue->last_offset() > entry.offset) return {};
+    while (queue->max() < at) Append(queue, ConsumeQueueUnit::Hole());
+    Append(queue, entry);
+    return {};
+  }
+  if (at < queue->first()) RMQ_TRY(pages_.ExtendFront(ctx, queue, at));
+  if (at < queue->written()) {
+    const PageRepairs::Restored restored{.at = at, .entry = entry, .life = queue->life()};
+    RMQ_TRY(pages_.repairs().Submit(
+        ctx, {.queue = queue, .page = checksums_.PageBegin(at), .restored = restored}, kNever));
+  }
+  queue->Restored(at, entry);
+  return {};
 }
 
 }  // namespace rmq::store

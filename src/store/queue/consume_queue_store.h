@@ -18,7 +18,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -188,52 +187,25 @@ class ConsumeQueueStore {
     return files_.PathOf(queue, layout_.FileOf(at));
   }
 
-  // Bytes of one file, and the units in them, of which the first and the last may lie there in
-  // part.
-  struct Stretch {
-    QueueRef queue;
-    int64_t file = 0;
-    int64_t at = 0;  // in the file
-    int64_t size = 0;
-    QueueOffset from;
-    QueueOffset to;             // no further than what has been written
-    bool replaces_end = false;  // the file is cut at `at`, or made
-  };
   // Waits until reading or writing a file has failed, or a page of it was replaced.
-  Result<void> WaitForFailingFile(Context& ctx) { return files_.WaitForSuspects(ctx); }
-  // Of such a file the end that it lacks, or a page that can't be read. Empty: it is whole again.
-  // REQUIRES: WaitForFailingFile has succeeded.
-  Result<std::optional<Stretch>> NextFailingStretch(Context& ctx);
-  // Writes `units`, those of [from, to). If units have come to the stretch meanwhile it does
-  // nothing, and NextFailingStretch finds it again. Durable after the next Sync.
-  Result<void> Rewrite(Context& ctx, const Stretch& stretch,
-                       std::span<const ConsumeQueueUnit> units);
+  Result<void> WaitForSuspects(Context& ctx) { return files_.WaitForSuspects(ctx); }
+  // Has the bad pages of those files repaired, and then finds the fronts of their queues again.
+  // A file for which that fails stays a suspect.
+  Result<void> CheckSuspects(Context& ctx);
   // Whether `at` is a hole or lies outside of `queue`.
-  Result<bool> LacksUnit(Context& ctx, const QueueRef& queue, QueueOffset at);
-  // Puts `unit` in its place. What lies between it and the queue becomes holes, `most_holes` at
-  // most: else it does nothing. Durable after the next WriteBack and Sync.
-  // kUnavailable: not before the queue's first unit is in its file.
-  Result<void> RestoreUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
-                           const ConsumeQueueUnit& unit, int64_t most_holes);
+  Result<bool> LacksEntry(Context& ctx, const QueueRef& queue, QueueOffset at);
+  // Makes `queue` reach to `at`, and has `entry` put there by a repair of its page. The offsets in
+  // between become holes; if these are more than `most_holes`, it does nothing. Durable after the
+  // next WriteBack and Sync. kUnavailable: the queue's first entry is not in its file yet.
+  Result<void> RestoreEntry(Context& ctx, const QueueRef& queue, QueueOffset at,
+                            const ConsumeQueueUnit& entry, int64_t most_holes);
 
  private:
-  // How long retention and the QueueMender wait for repairs while checkpoints wait for them.
-  static constexpr seconds kRepairWaitUnderLock{2};
-
   Result<void> WriteBackQueue(Context& ctx, const QueueRef& queue, CommitLogOffset log_synced);
   UncutQueue UncutOf(const QueueRef& queue) const;
   Result<void> TruncateQueue(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   void ForgetQueue(const QueueRef& queue);
-
-  Stretch StretchOfBytes(const QueueRef& queue, int64_t file, int64_t at, int64_t size) const;
-  Result<std::optional<Stretch>> FindFailingStretch(Context& ctx, const QueueRef& queue,
-                                                    int64_t number);
-  void FindFrontAgain(Context& ctx, const QueueRef& queue);
-  Result<void> WriteStretch(Context& ctx, const Stretch& stretch,
-                            std::span<const ConsumeQueueUnit> units);
-  Result<void> ReplaceEnd(Context& ctx, const Stretch& stretch, Slice bytes);
-  Result<void> ReplaceUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
-                           const ConsumeQueueUnit& unit);
+  Result<void> FindFrontAgain(Context& ctx, const QueueRef& queue);
 
   const QueueLayout layout_;
   const LogDamage* const damage_;

@@ -4,6 +4,7 @@
 // page share it. That fiber takes no lock, so a reader may hold any.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -18,10 +19,18 @@ namespace rmq::store {
 
 class PageRepairs {
  public:
+  // The entry of a lost message that a replica has brought back (HA-15).
+  struct Restored {
+    QueueOffset at;
+    ConsumeQueueUnit entry;
+    uint32_t life = 0;  // of the queue: after a truncation, the offset has another message
+    bool operator==(const Restored&) const = default;
+  };
   struct Request {
     std::shared_ptr<ConsumeQueue> queue;
-    QueueOffset page;             // its first unit
-    bool even_if_intact = false;  // it is compared with the log, whatever its checksum says
+    QueueOffset page;                  // its first entry
+    bool even_if_intact = false;       // it is compared with the log, whatever its checksum says
+    std::optional<Restored> restored;  // what the page lacks
     bool operator==(const Request&) const = default;
   };
   using Repair = std::function<Result<void>(Context&, const Request&)>;

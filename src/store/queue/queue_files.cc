@@ -309,11 +309,4 @@ Result<void> QueueFiles::WaitForSuspects(Context& ctx) {
   return {};
 }
 
-std::pair<QueueFiles::QueueRef, int64_t> QueueFiles::TakeSuspect() {
-  RMQ_ASSERT(!suspects_.empty());
-  std::pair suspect = std::move(suspects_.front());
-  suspects_.pop_front();
-  return suspect;
-}
-
 }  // namespace rmq::store

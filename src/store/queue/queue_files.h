@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <span>
@@ -107,8 +106,7 @@ class QueueFiles {
   void NoteFailure(const QueueRef& queue, int64_t file, const Error& why);
   void NoteSuspect(const QueueRef& queue, int64_t file);
   Result<void> WaitForSuspects(Context& ctx);
-  // REQUIRES: WaitForSuspects has succeeded.
-  std::pair<QueueRef, int64_t> TakeSuspect();
+  std::vector<std::pair<QueueRef, int64_t>> TakeSuspects() { return std::exchange(suspects_, {}); }
   // The next start must look at the files, and not take a snapshot for them.
   void NoteDamage() { found_damage_ = true; }
   [[nodiscard]] bool found_damage() const { return found_damage_; }
@@ -137,7 +135,7 @@ class QueueFiles {
   OpenFiles open_files_;
   std::map<OpenFiles::Key, Unsynced> unsynced_;
   std::map<uint64_t, Unwritten> unwritten_;  // by the queue's number
-  std::deque<std::pair<QueueRef, int64_t>> suspects_;
+  std::vector<std::pair<QueueRef, int64_t>> suspects_;
   runtime::Condition suspect_noted_;
   bool after_crash_ = false;
   bool sync_failed_ = false;

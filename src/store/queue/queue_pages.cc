@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "store/files/failing_pages.h"
 #include "wire/checksum.h"
 #include "wire/message.h"
 
@@ -18,6 +19,8 @@ namespace {
 constexpr int kMostRepairsOfARead = 3;
 // In memory until they are written: 20 MB at most.
 constexpr size_t kMostRepairedPages = 4096;
+// The file system reads a block of the disk before it writes a part of it.
+constexpr auto kBlockBytes = static_cast<uint64_t>(kDiskPage);
 
 // CHECKSUM-4: a lost sector reads as zeros, and must not get a checksum.
 bool CanBeEntries(Slice page) {
@@ -78,62 +81,74 @@ QueueOffset QueuePages::WrittenEndOfPage(const ConsumeQueue& queue, QueueOffset 
   return std::clamp(queue.written(), begin, checksums_.PageEnd(at));
 }
 
-Result<void> QueuePages::ReadFromFile(Context& ctx, const ConsumeQueue& queue, Page& page) {
-  const int64_t number = layout_.FileOf(page.begin);
-  RMQ_TRY(const auto file, files_.OpenToRead(ctx, queue, number));
-  return runtime::ReadFully(ctx, *file, layout_.BytesBefore(page.begin, number), page.bytes);
+OpenFiles::Key QueuePages::KeyOfPage(const ConsumeQueue& queue, QueueOffset at) const {
+  return {.owner = queue.number(), .number = checksums_.PageBegin(at).value};
 }
 
 Result<QueuePages::Page> QueuePages::ReadPage(Context& ctx, const QueueRef& queue, QueueOffset at) {
   for (;;) {
-    // The file comes first. An old snapshot names expired files, whose checksums are gone, too.
-    if (const auto version = version_; at < WrittenEndOfPage(*queue, at)) {
-      if (const auto file = files_.OpenToRead(ctx, *queue, layout_.FileOf(at)); !file.has_value()) {
-        if (queue->removed || at < queue->min()) return Page{.begin = checksums_.PageBegin(at)};
-        if (version != version_) continue;
-        return FailToRead(queue, at, file.error());
-      }
-    }
-    RMQ_TRY(checksums_.Load(ctx, *queue, at));
-    Page page{.begin = checksums_.PageBegin(at), .version = version_};
-    const QueueOffset end = WrittenEndOfPage(*queue, at);
-    if (at >= end) return page;
-    // Both are taken now: the page may grow, or be written, while the disk is read.
-    const std::optional<uint32_t> expected = checksums_.Of(*queue, at);
-    const auto found = repaired_.find({.owner = queue->number(), .number = page.begin.value});
-    const Bytes repaired = found == repaired_.end() ? Bytes() : found->second.bytes;
-
-    page.bytes.resize(static_cast<size_t>(end - page.begin) * kUnitSize);
-    const Result<void> read = ReadFromFile(ctx, *queue, page);
-    if (read.has_value()) {
-      RMQ_ASSERT(repaired.size() <= page.bytes.size());
-      std::ranges::copy(repaired.view(), page.bytes.begin());
-      if (expected == wire::Crc32(page.bytes)) return page;
-    }
-    RMQ_SOMETIMES("store: a queue was removed under its reader", queue->removed);
-    // Deleted, or expired.
-    if (queue->removed || (!read.has_value() && at < queue->min()))
-      return Page{.begin = page.begin};
-    if (page.version != version_) continue;
-    if (!read.has_value()) return FailToRead(queue, at, read.error());
-
-    page.intact = !expected.has_value() && CanBeEntries(page.bytes);
-    if (page.intact && end == WrittenEndOfPage(*queue, at)) {
-      RMQ_REACHED("store: a page of a queue gets its first checksum");
-      checksums_.Adopt(queue, at, page.bytes);
-    }
-    return page;
+    RMQ_TRY(std::optional<Page> page, TryReadPage(ctx, queue, at));
+    if (page.has_value()) return std::move(*page);
   }
 }
 
-std::unexpected<Error> QueuePages::FailToRead(const QueueRef& queue, QueueOffset at,
-                                              const Error& why) {
+// Empty: pages were replaced or cut meanwhile, so what looks bad may only be outdated.
+Result<std::optional<QueuePages::Page>> QueuePages::TryReadPage(Context& ctx, const QueueRef& queue,
+                                                                QueueOffset at) {
+  Page page{.begin = checksums_.PageBegin(at), .version = version_};
+  if (at >= WrittenEndOfPage(*queue, at)) return page;
+  if (const auto repaired = repaired_.find(KeyOfPage(*queue, at)); repaired != repaired_.end()) {
+    const Slice bytes = repaired->second.bytes.view();
+    page.bytes.assign(bytes.begin(), bytes.end());
+    RMQ_ASSERT(page.end() == WrittenEndOfPage(*queue, at));
+    return page;
+  }
+  // The file comes first. An old snapshot names expired files, whose checksums are gone, too.
+  const int64_t number = layout_.FileOf(at);
+  const auto file = files_.OpenToRead(ctx, *queue, number);
+  if (file.has_value()) RMQ_TRY(checksums_.Load(ctx, *queue, at));
+  if (page.version != version_) return std::nullopt;
+  const QueueOffset end = WrittenEndOfPage(*queue, at);
+  if (at >= end) return page;
+  if (!file.has_value()) return UnreadablePage(queue, at, file.error());
+
+  // It is taken now, because the page may grow while the disk is read.
+  const std::optional<uint32_t> expected = checksums_.Of(*queue, at);
+  page.bytes.resize(static_cast<size_t>(end - page.begin) * kUnitSize);
+  const Result<void> read =
+      runtime::ReadFully(ctx, **file, layout_.BytesBefore(page.begin, number), page.bytes);
+  if (read.has_value() && expected == wire::Crc32(page.bytes)) return page;
+  RMQ_SOMETIMES("store: a queue was removed under its reader", queue->removed);
+  if (queue->removed || page.version != version_) return std::nullopt;
+  if (!read.has_value()) return UnreadablePage(queue, at, read.error());
+
+  page.intact = !expected.has_value() && CanBeEntries(page.bytes);
+  if (page.intact && end == WrittenEndOfPage(*queue, at)) {
+    RMQ_REACHED("store: a page of a queue gets its first checksum");
+    checksums_.Adopt(queue, at, page.bytes);
+  }
+  return page;
+}
+
+// Fails if the disk is not to blame for `why`.
+Result<QueuePages::Page> QueuePages::UnreadablePage(const QueueRef& queue, QueueOffset at,
+                                                    const Error& why) {
+  const int64_t number = layout_.FileOf(at);
+  Page page{.begin = checksums_.PageBegin(at), .version = version_};
+  const QueueOffset end = WrittenEndOfPage(*queue, at);
+  // Retention may have removed the file, and a repair would bring it back.
+  const bool has_expired =
+      number < layout_.FirstFileToKeep(*queue) && queue->written() > layout_.FileBegin(number + 1);
+  if (has_expired || at >= end) return page;
   RMQ_REACHED("store: the units of a queue can't be read");
-  files_.NoteFailure(queue, layout_.FileOf(at), why);
-  // Readers go on behind a message that is kNotFound or kCorruption. These entries come back.
-  return Fail(IsFileGone(why) ? ErrorCode::kIoError : why.code(),
-              fmt::format("{}: read entry {}: {}", files_.PathOf(*queue, layout_.FileOf(at)),
-                          at.value, why.message()));
+  if (!IsFileGone(why) && why.code() != ErrorCode::kIoError) {
+    return Fail(WithContext(why, files_.PathOf(*queue, number)));
+  }
+  files_.NoteFailure(queue, number, why);
+  page.bytes.resize(static_cast<size_t>(end - page.begin) * kUnitSize);
+  page.intact = false;
+  page.read_error = why.ToString();
+  return page;
 }
 
 // CHECKSUM-6.
@@ -142,18 +157,32 @@ Result<QueuePages::Page> QueuePages::IntactPage(Context& ctx, const QueueRef& qu
   for (int repairs = 0;; ++repairs) {
     RMQ_TRY(Page page, ReadPage(ctx, queue, at));
     if (page.intact) return page;
-    RMQ_REACHED("store: a page of a queue is corrupt");
-    const Result<void> repaired =
-        repairs < kMostRepairsOfARead
-            ? repairs_.Submit(ctx, {.queue = queue, .page = page.begin}, repair_deadline)
-            : Fail(ErrorCode::kIoError, "it is corrupt again after each repair");
-    RMQ_TRY(ctx.Check());
-    if (repaired.has_value()) continue;
-    return Fail(ErrorCode::kIoError,
-                fmt::format("{}: the page of entries {} to {} is corrupt; {}",
-                            files_.PathOf(*queue, layout_.FileOf(at)), page.begin.value,
-                            page.end().value, repaired.error().message()));
+    // An entry that has expired is not worth the wait.
+    if (!page.read_error.empty() && at < queue->min()) return Page{.begin = page.begin};
+    RMQ_TRY(
+        AwaitRepair(ctx, queue, page, repairs < kMostRepairsOfARead ? repair_deadline : kNoRepair));
   }
+}
+
+// It fails with kIoError, because readers go on behind a message that is kNotFound or kCorruption.
+Result<void> QueuePages::AwaitRepair(Context& ctx, const QueueRef& queue, const Page& page,
+                                     Tick deadline) {
+  RMQ_ASSERT(!page.intact);
+  if (page.read_error.empty()) RMQ_REACHED("store: a page of a queue is corrupt");
+  const int64_t number = layout_.FileOf(page.begin);
+  const Result<void> repaired =
+      deadline == kNoRepair ? Fail(ErrorCode::kUnavailable, "it is not repaired yet")
+                            : repairs_.Submit(ctx, {.queue = queue, .page = page.begin}, deadline);
+  if (repaired.has_value()) return {};
+  files_.NoteSuspect(queue, number);
+  RMQ_TRY(ctx.Check());
+  return Fail(
+      ErrorCode::kIoError,
+      fmt::format("{}: the page of entries {} to {} {}; {}", files_.PathOf(*queue, number),
+                  page.begin.value, page.end().value,
+                  page.read_error.empty() ? "is corrupt"
+                                          : fmt::format("can't be read ({})", page.read_error),
+                  repaired.error().message()));
 }
 
 // --- repairing ---
@@ -167,6 +196,16 @@ Result<QueueOffset> QueuePages::CompareWithLog(Context& ctx, const QueueRef& que
     RMQ_TRY(repaired);
   }
   return checksums_.PageEnd(at);
+}
+
+// The pages go in order, so that each search of the log begins where the last one has ended.
+Result<void> QueuePages::CheckFile(Context& ctx, const QueueRef& queue, int64_t file) {
+  const QueueOffset end = std::min(queue->written(), layout_.FileBegin(file + 1));
+  for (QueueOffset at = layout_.FileBegin(file); at < end; at = checksums_.PageEnd(at)) {
+    RMQ_TRY(const Page page, ReadPage(ctx, queue, at));
+    if (!page.intact) RMQ_TRY(AwaitRepair(ctx, queue, page, kNever));
+  }
+  return {};
 }
 
 Result<bool> QueuePages::ReplacePage(Context& ctx, const QueueRef& queue, const Page& page,
@@ -185,8 +224,7 @@ Result<bool> QueuePages::ReplacePage(Context& ctx, const QueueRef& queue, const 
   ++version_;
   checksums_.Set(queue, page.begin, bytes.view());
   if (!std::ranges::equal(bytes.view(), page.bytes)) {
-    repaired_[{.owner = queue->number(), .number = page.begin.value}] = {.queue = queue,
-                                                                         .bytes = bytes};
+    repaired_[KeyOfPage(*queue, page.begin)] = {.queue = queue, .bytes = bytes};
   }
   // The start may have taken last_offset() from a wrong entry without a checksum.
   if (page.end() == queue->max() && page.end() > queue->min() && !entries.back().hole()) {
@@ -196,27 +234,85 @@ Result<bool> QueuePages::ReplacePage(Context& ctx, const QueueRef& queue, const 
   return true;
 }
 
-// A torn write does no harm: the page is corrupt again, and is repaired again.
+// A crash or a failed write does no harm: it leaves bad pages, which are repaired again.
 void QueuePages::WriteRepairedPages(Context& ctx) {
-  repaired_page_failed_ = false;
+  // A bad sector may take seconds to fail, so each file gets one failure.
+  std::optional<std::pair<QueueRef, int64_t>> failed;
   for (const auto& [key, page] : std::map(repaired_)) {
     const QueueOffset begin{key.number};
-    const int64_t number = layout_.FileOf(begin);
-    if (WrittenEndOfPage(*page.queue, begin) > begin) {
-      const auto at = static_cast<uint64_t>(begin - layout_.FileBegin(number)) * kUnitSize;
-      const auto file = files_.OpenToWrite(ctx, page.queue, number, at + page.bytes.size());
-      if (!file.has_value() ||
-          !runtime::WriteFully(ctx, **file, at, page.bytes.view()).has_value()) {
-        repaired_page_failed_ = true;
-        files_.NoteSuspect(page.queue, number);
-        continue;
-      }
+    const std::pair file(page.queue, layout_.FileOf(begin));
+    if (failed == file) continue;
+    if (!WriteRepairedPage(ctx, page.queue, begin).has_value()) {
+      failed = file;
+      files_.NoteSuspect(file.first, file.second);
+      continue;
     }
     const auto now = repaired_.find(key);
     if (now != repaired_.end() && now->second.bytes.data() == page.bytes.data()) {
       repaired_.erase(now);
     }
   }
+  repaired_page_failed_ = failed.has_value();
+}
+
+// Only a write of whole blocks replaces a bad sector. So the page is written with the parts of its
+// neighbours that share its blocks, and has to wait while one of those is bad.
+Result<void> QueuePages::WriteRepairedPage(Context& ctx, const QueueRef& queue, QueueOffset begin) {
+  const QueueOffset end = WrittenEndOfPage(*queue, begin);
+  if (end == begin) return {};  // The file has expired: writing the page would bring it back.
+  const int64_t number = layout_.FileOf(begin);
+  const uint64_t from = layout_.BytesBefore(begin, number) / kBlockBytes * kBlockBytes;
+  const uint64_t to =
+      std::min((layout_.BytesBefore(end, number) + kBlockBytes - 1) / kBlockBytes * kBlockBytes,
+               static_cast<uint64_t>(layout_.file_bytes()));
+  const QueueOffset first =
+      checksums_.PageBegin(layout_.FileBegin(number) + static_cast<int64_t>(from / kUnitSize));
+  std::vector<std::byte> bytes;
+  for (QueueOffset at = first; at < queue->written() && layout_.BytesBefore(at, number) < to;
+       at = checksums_.PageEnd(at)) {
+    RMQ_TRY(const Page page, ReadPage(ctx, queue, at));
+    if (page.bytes.empty()) return {};
+    RMQ_SOMETIMES("store: a repaired page waits for its neighbour", !page.intact);
+    if (!page.intact) return Fail(ErrorCode::kIoError, "a page in the same block is bad");
+    bytes.insert(bytes.end(), page.bytes.begin(), page.bytes.end());
+  }
+  // Zeros follow the last entry (STORE-24).
+  const uint64_t skipped = layout_.BytesBefore(first, number);
+  bytes.resize(to - skipped);
+  // An open file may have lost its name, or its end.
+  files_.Close(*queue, number);
+  Result<void> written =
+      WriteBlocks(ctx, queue, number, from, Slice(bytes).subspan(from - skipped));
+  files_.Close(*queue, number);
+  return written;
+}
+
+// A short file grows block by block, and gets its full size last. Apache's broker would take zeros
+// between its entries for the end of the queue.
+Result<void> QueuePages::WriteBlocks(Context& ctx, const QueueRef& queue, int64_t number,
+                                     uint64_t at, Slice blocks) {
+  RMQ_TRY(const auto file, files_.OpenToRepair(ctx, queue, number));
+  RMQ_TRY(const uint64_t size, file->Size(ctx));
+  if (size < at) return Fail(ErrorCode::kIoError, "the pages in front of it are missing");
+  const uint64_t end = at + blocks.size();
+  Result<void> written = runtime::WriteFully(ctx, *file, at, blocks);
+  if (!written.has_value() && written.error().code() == ErrorCode::kIoError &&
+      end % kBlockBytes != 0 && size > end - end % kBlockBytes) {
+    // The last block of a file is never written whole, so a bad sector in it has to be cut off.
+    RMQ_REACHED("store: the last block of a queue file is cut off for its repair");
+    RMQ_TRY(file->Truncate(ctx, end - end % kBlockBytes));
+    written = runtime::WriteFully(ctx, *file, at, blocks);
+    if (!written.has_value()) files_.NoteDamage();
+    ++version_;
+  }
+  RMQ_TRY(written);
+  const auto full_size = static_cast<uint64_t>(layout_.file_bytes());
+  if (size >= full_size) return {};
+  RMQ_REACHED("store: a file of a queue lacks units");
+  const uint64_t used = std::min(layout_.BytesBefore(queue->written(), number), full_size);
+  if (std::max(size, end) >= used) return file->Truncate(ctx, full_size);
+  files_.NoteSuspect(queue, number);
+  return {};
 }
 
 void QueuePages::ForgetRepairedPages(const ConsumeQueue& queue, QueueOffset from) {
@@ -267,12 +363,25 @@ Result<void> QueuePages::WriteEntries(Context& ctx, const QueueRef& queue, Queue
   if (!written.has_value()) {
     RMQ_REACHED("store: the units of a queue can't be written");
     files_.NoteFailure(queue, number, written.error());
+    if (written.error().code() == ErrorCode::kIoError) {
+      // A bad sector behind the last entry belongs to no page, so no repair would replace it.
+      static_cast<void>(files_.EraseBehind(ctx, *file, at));
+      files_.Close(*queue, number);
+    }
     return Fail(
         WithContext(std::move(written).error(),
                     fmt::format("{}: write entry {}", files_.PathOf(*queue, number), from.value)));
   }
   RMQ_ASSERT(queue->written() == from);  // A checksum takes each entry once.
   checksums_.Extend(queue, from, raw);
+  if (const auto repaired = repaired_.find(KeyOfPage(*queue, from)); repaired != repaired_.end()) {
+    const Bytes old = repaired->second.bytes;
+    const Slice added = Slice(raw).first(
+        static_cast<size_t>(std::min(to, checksums_.PageEnd(from)) - from) * kUnitSize);
+    repaired->second.bytes = Bytes::Make(old.size() + added.size(), [&](std::span<std::byte> into) {
+      std::ranges::copy(added, std::ranges::copy(old.view(), into.begin()).out);
+    });
+  }
   queue->set_written(to);
   return {};
 }
@@ -306,7 +415,7 @@ Result<void> QueuePages::CutTo(Context& ctx, const QueueRef& queue, QueueOffset 
     RMQ_TRY(checksums_.Load(ctx, *queue, end));
     checksums_.CutTo(queue, end, page.bytes);
     ForgetRepairedPages(*queue, end);
-    const auto repaired = repaired_.find({.owner = queue->number(), .number = begin.value});
+    const auto repaired = repaired_.find(KeyOfPage(*queue, end));
     if (repaired != repaired_.end() && repaired->second.bytes.size() > kept) {
       repaired->second.bytes = repaired->second.bytes.Sub(0, kept);
     }

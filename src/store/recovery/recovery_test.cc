@@ -1239,10 +1239,9 @@ SIM_TEST(Recovery, LooksAtTheFilesOnceASnapshotHasProvedWrong) {
   ASSERT_TRUE(OpenStore(ctx, sim.runtime(), WithSnapshot())->Close(ctx).has_value());
   ASSERT_TRUE(sim.disk().RemoveFile("store/consumequeue/T/0/00000000000000000320").has_value());
   auto store = OpenStore(ctx, sim.runtime(), WithSnapshot());
-  const auto got = store->Get(ctx, {.topic = "T", .from = {20}});
-  ASSERT_FALSE(got.has_value());
-  EXPECT_THAT(got.error().message(), HasSubstr("consumequeue/T/0/00000000000000000320"));
+  EXPECT_TRUE(store->Get(ctx, {.topic = "T", .from = {20}}).has_value());
   ASSERT_TRUE(store->Close(ctx).has_value());
+  EXPECT_FALSE(sim.disk().HasFile("store/queuesnapshot"));
   ExpectWhole(ctx, sim);
 }
 

@@ -1,9 +1,11 @@
 #include "store/repair/queue_mender.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/marks.h"
 #include "runtime/log_event.h"
 #include "store/queue/dispatch.h"
@@ -12,8 +14,8 @@
 namespace rmq::store {
 namespace {
 
-// Until a stretch that could not be mended is tried again.
-constexpr seconds kMendingPause{5};
+// Until a file that could not be repaired is tried again.
+constexpr seconds kPauseAfterFailedRepair{5};
 
 }  // namespace
 
@@ -43,64 +45,71 @@ void QueueMender::RepairPages(Context& ctx) {
 // If the page has grown or changed meanwhile, what was found serves as hints for the next round.
 Result<void> QueueMender::RepairPage(Context& ctx, const PageRepairs::Request& request) {
   const ConsumeQueueStore::QueueRef& queue = request.queue;
-  for (std::vector<ConsumeQueueUnit> right;;) {
+  QueuePages& pages = state_.queues->pages();
+  for (std::vector<ConsumeQueueUnit> found;;) {
     RMQ_TRY(state_.CheckUsable());
-    RMQ_TRY(const QueuePages::Page page, state_.queues->pages().ReadPage(ctx, queue, request.page));
-    if (page.bytes.empty() || (page.intact && !request.even_if_intact)) return {};
+    RMQ_TRY(const QueuePages::Page page, pages.ReadPage(ctx, queue, request.page));
+    if (page.bytes.empty()) return {};
     const std::vector<ConsumeQueueUnit> read = page.Entries();
-    std::vector<ConsumeQueueUnit> hints = read;
-    std::copy_n(right.begin(), std::min(right.size(), hints.size()), hints.begin());
-    RMQ_TRY(right, search_.RightUnits(ctx, queue, page.begin, hints, page.intact));
+    std::vector<ConsumeQueueUnit> right = read;
+    if (!page.intact || request.even_if_intact) {
+      std::copy_n(found.begin(), std::min(found.size(), right.size()), right.begin());
+      RMQ_TRY(found, search_.RightUnits(ctx, queue, page, right));
+      right = found;
+    }
+    const bool was_wrong = right != read;
+    if (const auto& restored = request.restored; restored && restored->life == queue->life()) {
+      RMQ_ASSERT(page.begin <= restored->at && restored->at < page.end());
+      right[static_cast<size_t>(restored->at - page.begin)] = restored->entry;
+    }
     if (page.intact && right == read) return {};
-    RMQ_TRY(const bool replaced, state_.queues->pages().ReplacePage(ctx, queue, page, right));
+    RMQ_TRY(const bool replaced, pages.ReplacePage(ctx, queue, page, right));
     RMQ_SOMETIMES("store: a page changes during its repair", !replaced);
     if (!replaced) continue;
-    if (right == read) return {};
-    RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.page-rewritten",
-                  "{}: entries {} to {} {}; they are written again from the log",
-                  state_.queues->PathOf(*queue, page.begin), page.begin.value, page.end().value,
-                  page.intact ? "differ from the log" : "are corrupt");
+    needs_checkpoint_ = needs_checkpoint_ || right != read;
+    if (was_wrong) LogRepair(request, page);
     return {};
   }
 }
 
-void QueueMender::Run(Context& ctx) {
+void QueueMender::LogRepair(const PageRepairs::Request& request, const QueuePages::Page& page) {
+  const std::string path = state_.queues->PathOf(*request.queue, page.begin);
+  if (page.read_error.empty()) {
+    RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.page-rewritten",
+                  "{}: entries {} to {} {}; they are written again from the log", path,
+                  page.begin.value, page.end().value,
+                  page.intact ? "differ from the log" : "are corrupt");
+    return;
+  }
+  RMQ_REACHED("store: units that can't be read are written again");
+  RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.queue-entries-unreadable",
+                "{}: entries {} to {} can't be read ({}); they are written again from the log",
+                path, page.begin.value, page.end().value, page.read_error);
+}
+
+void QueueMender::CheckFiles(Context& ctx) {
   while (ctx.Check().has_value() && !state_.failure.has_value()) {
-    const Result<void> mended = MendNextStretch(ctx);
-    if (mended.has_value() || !ctx.Check().has_value()) continue;
+    const Result<void> checked = CheckSuspects(ctx);
+    if (checked.has_value() || !ctx.Check().has_value()) continue;
     RMQ_REACHED("store: units can't be written again");
     RMQ_LOG(state_.runtime.log(), kWarn, "store", "a damaged queue file can't be repaired yet: {}",
-            mended.error().ToString());
-    static_cast<void>(ctx.SleepFor(kMendingPause));
+            checked.error().ToString());
+    static_cast<void>(ctx.SleepFor(kPauseAfterFailedRepair));
   }
 }
 
-Result<void> QueueMender::MendNextStretch(Context& ctx) {
-  RMQ_TRY(state_.queues->WaitForFailingFile(ctx));
+Result<void> QueueMender::CheckSuspects(Context& ctx) {
+  RMQ_TRY(state_.queues->WaitForSuspects(ctx));
   // Waits for a retention step whose read may have failed: the queue's front follows the log's.
   RMQ_TRY(checkpointer_.Lock(ctx));
-  const uint64_t cuts = state_.hot.resets();
-  RMQ_TRY(const auto stretch, state_.queues->NextFailingStretch(ctx));
-  if (!stretch.has_value()) return WriteRepairedPages(ctx);
-  RMQ_LOG_EVENT(
-      state_.runtime.log(), kWarn, "store", "store.queue-entries-unreadable",
-      "entries {} to {} of {} queue {} can't be read; they are written again from the log",
-      stretch->from.value, stretch->to.value, stretch->queue->topic(), stretch->queue->queue_id());
-  RMQ_TRY(const auto units, search_.UnitsInLog(ctx, stretch->queue, stretch->from, stretch->to));
-  RMQ_ASSERT(std::ssize(units) == stretch->to - stretch->from);
-  RMQ_REACHED("store: units that can't be read are written again");
-  RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
-  // The units may be of messages that were cut off meanwhile. The stretch is found again.
-  if (state_.hot.resets() != cuts || checkpointer_.closed()) return {};
-  return WriteDurably(ctx, [&] { return state_.queues->Rewrite(ctx, *stretch, units); });
-}
-
-// The checkpoint saves their checksums, too. The file of a page that stays is looked at again.
-Result<void> QueueMender::WriteRepairedPages(Context& ctx) {
-  if (!state_.queues->pages().has_repaired_pages()) return {};
+  Result<void> checked = state_.queues->CheckSuspects(ctx);
+  const QueuePages& pages = state_.queues->pages();
+  if (!std::exchange(needs_checkpoint_, false) && !pages.has_repaired_pages()) return checked;
+  // The checkpoint syncs the pages and saves their checksums. Once their messages have expired,
+  // nothing else says where a queue ended.
   RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/false));
-  return state_.queues->pages().repaired_page_failed() ? ctx.SleepFor(kMendingPause)
-                                                       : Result<void>();
+  RMQ_TRY(checked);
+  return pages.repaired_page_failed() ? ctx.SleepFor(kPauseAfterFailedRepair) : Result<void>();
 }
 
 // A queue that was rebuilt without a message has a hole for it, begins behind it or ends before it.
@@ -110,7 +119,7 @@ Result<void> QueueMender::Restore(Context& ctx, std::span<const Appender::Copy> 
                            int32_t queue_id, QueueOffset at) -> Result<void> {
     if (message.physical_offset < state_.BeginOfLife(topic)) return {};
     auto queue = state_.queues->FindOrMake(topic, queue_id);
-    RMQ_TRY(const bool lacks, state_.queues->LacksUnit(ctx, queue, at));
+    RMQ_TRY(const bool lacks, state_.queues->LacksEntry(ctx, queue, at));
     if (lacks) {
       lacking.push_back({std::move(queue), at, UnitOf(message, state_.options.delay_levels)});
     }
@@ -128,21 +137,12 @@ Result<void> QueueMender::Restore(Context& ctx, std::span<const Appender::Copy> 
   if (lacking.empty()) return {};
   // A queue can grow at its front only when its first unit is in a file.
   RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
-  return WriteDurably(ctx, [&]() -> Result<void> {
-    for (const auto& [queue, at, unit] : lacking) {
-      RMQ_TRY(state_.queues->RestoreUnit(ctx, queue, at, unit, state_.options.MostHoles()));
-    }
-    return {};
-  });
-}
-
-// A start after a crash in between rebuilds all queues, since the files may be half written. The
-// checkpoint at the end syncs them before their messages can expire: then nothing else would say
-// where a queue ended.
-Result<void> QueueMender::WriteDurably(Context& ctx, const std::function<Result<void>()>& write) {
+  // The bounds of the queues change, so a start after a crash in between has to rebuild them.
   RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
   RMQ_TRY(appender_.FailIfDataMayBeLost(Truncation(state_).PromiseNoQueues(ctx)));
-  RMQ_TRY(write());
+  for (const auto& [queue, at, entry] : lacking) {
+    RMQ_TRY(state_.queues->RestoreEntry(ctx, queue, at, entry, state_.options.MostHoles()));
+  }
   return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
 }
 

@@ -1,15 +1,14 @@
-// QueueMender is the one way in which a running store repairs a ConsumeQueue: units are taken from
-// the CommitLog and written in the place of
+// QueueMender repairs the ConsumeQueues of a running store. There is one repair: the entries of a
+// page are taken from the CommitLog, and replace that page (STORE-95). It serves
 //
-//   a page that is corrupt (CHECKSUM-6)                                       RepairPages
-//   a stretch that the disk can't read, or that a file lacks (STORE-95)       Run
-//   the holes of lost messages that a replica has brought back (HA-15)        Restore
+//   a page that is corrupt or unreadable, or that its file lacks (CHECKSUM-6)
+//   a page that may have been wrong before it got its checksum (CHECKSUM-7)
+//   a page that lacks a message which a replica has brought back (HA-15)
 //
 // A start does not know the queues' bounds yet, and replays the log instead (recovery.h).
 // Part of one MessageStore, on its executor; any number of fibers may call.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <span>
 
@@ -36,8 +35,9 @@ class QueueMender {
 
   // Serves the PageRepairs until `ctx` ends: a fiber of the store.
   void RepairPages(Context& ctx);
-  // Mends the files at which reading or writing has failed, until `ctx` ends: a fiber of the store.
-  void Run(Context& ctx);
+  // Looks for more bad pages in each file that has failed or was repaired, and makes repaired pages
+  // durable, until `ctx` ends: a fiber of the store.
+  void CheckFiles(Context& ctx);
 
   // Gives the queues the units that they lack for `copies`, which are in the log again.
   // REQUIRES: the Checkpointer's lock.
@@ -45,14 +45,14 @@ class QueueMender {
 
  private:
   Result<void> RepairPage(Context& ctx, const PageRepairs::Request& request);
-  Result<void> MendNextStretch(Context& ctx);
-  Result<void> WriteRepairedPages(Context& ctx);
-  Result<void> WriteDurably(Context& ctx, const std::function<Result<void>()>& write);
+  void LogRepair(const PageRepairs::Request& request, const QueuePages::Page& page);
+  Result<void> CheckSuspects(Context& ctx);
 
   StoreState& state_;
   Appender& appender_;
   Checkpointer& checkpointer_;
   UnitSearch search_;
+  bool needs_checkpoint_ = false;  // A page was replaced since the last one that this wrote.
 };
 
 }  // namespace rmq::store

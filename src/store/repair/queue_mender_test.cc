@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "runtime/gate.h"
+#include "runtime/replace_file.h"
 #include "sim/sim_test.h"
 #include "store/first_behind.h"
+#include "store/queue/consume_queue.h"
 #include "store/replicated_log.h"
 #include "store/store_for_test.h"
 
@@ -39,15 +41,6 @@ class LosingStore {
   std::unique_ptr<MessageStore> Open(Context& ctx) {
     return OpenStore(ctx, sim_.runtime(), options_);
   }
-  // As a consumer does, which asks again after an error.
-  std::vector<std::string> ReadPatiently(Context& ctx, MessageStore& store) const {
-    std::vector<std::string> read = BodiesOf(ctx, store, "T", 0);
-    for (int tries = 0; tries < 10 && read.size() == 1; ++tries) {
-      EXPECT_TRUE(ctx.SleepFor(seconds(1)).has_value());
-      read = BodiesOf(ctx, store, "T", 0);
-    }
-    return read;
-  }
 
   std::vector<std::string> bodies;
 
@@ -65,8 +58,9 @@ SIM_TEST(QueueMender, MakesAFileAgainThatIsGoneOrShort) {
     ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
     if (left > 0) sim.disk().WriteFile(LosingStore::File(1), whole.substr(0, left));
     auto store = losing.Open(ctx);
-    EXPECT_EQ(losing.ReadPatiently(ctx, *store), losing.bodies);
-    EXPECT_EQ(sim.disk().ReadFile(LosingStore::File(1)), whole);
+    EXPECT_EQ(BodiesOf(ctx, *store, "T", 0), losing.bodies);
+    ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+    EXPECT_EQ(sim.disk().ReadDurableFile(LosingStore::File(1)), whole);
     ASSERT_TRUE(store->Close(ctx).has_value());
     ASSERT_TRUE(losing.Open(ctx)->Close(ctx).has_value());  // This run writes a snapshot again.
   }
@@ -75,6 +69,8 @@ SIM_TEST(QueueMender, MakesAFileAgainThatIsGoneOrShort) {
 // STORE-95: delays, timers and transactions pass over a unit that is not found.
 SIM_TEST(QueueMender, AUnitThatItsFileLacksIsNotTakenForAHole) {
   LosingStore losing(ctx, sim);
+  const std::string whole = sim.disk().ReadFile(LosingStore::File(1)).value();
+  const ConsumeQueueUnit entry = DecodeUnit(AsBytes(whole).data() + 100 * kUnitSize);
   const sim::DiskImage image = sim.disk().Image();
   for (const bool gone : {true, false}) {
     SCOPED_TRACE(gone);
@@ -82,7 +78,7 @@ SIM_TEST(QueueMender, AUnitThatItsFileLacksIsNotTakenForAHole) {
     ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
     if (!gone) sim.disk().WriteFile(LosingStore::File(1), "");
     auto store = losing.Open(ctx);
-    EXPECT_EQ(store->UnitAt(ctx, "T", 0, QueueOffset{500}).error().code(), ErrorCode::kIoError);
+    EXPECT_EQ(store->UnitAt(ctx, "T", 0, QueueOffset{500}).value().offset, entry.offset);
     EXPECT_TRUE(store->Close(ctx).has_value());
   }
 }
@@ -119,18 +115,18 @@ SIM_TEST(QueueMender, MakesAllFilesOfAQueueAgainAndWritesOn) {
   store->Put(ctx, TestMessage("T", 0, "next")).value();
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
   EXPECT_EQ(store->Stats().unwritten_queue_count, 0);
-  EXPECT_EQ(losing.ReadPatiently(ctx, *store), losing.bodies);
+  EXPECT_EQ(BodiesOf(ctx, *store, "T", 0), losing.bodies);
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
 // STORE-95.
-SIM_TEST_SEEDS(QueueMender, LeavesNoHalfFileWhenThePowerGoes, /*seeds=*/30) {
+SIM_TEST_SEEDS(QueueMender, FinishesAFileWhoseRepairAPowerCutHasInterrupted, /*seeds=*/30) {
   LosingStore losing(ctx, sim);
   const std::string whole = sim.disk().ReadFile(LosingStore::File(1)).value();
   ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
   sim.disk().SyncEverything();
   auto store = losing.Open(ctx);
-  EXPECT_FALSE(store->Get(ctx, {.topic = "T", .from = {500}}).has_value());
+  EXPECT_TRUE(store->Get(ctx, {.topic = "T", .from = {500}}).has_value());
   for (int tries = 0; !sim.disk().HasFile(LosingStore::File(1)); ++tries) {
     ASSERT_LT(tries, 100'000);
     ASSERT_TRUE(ctx.SleepFor(microseconds(20)).has_value());
@@ -141,8 +137,55 @@ SIM_TEST_SEEDS(QueueMender, LeavesNoHalfFileWhenThePowerGoes, /*seeds=*/30) {
   EXPECT_FALSE(store->Close(ctx).has_value());
 
   store = losing.Open(ctx);
+  EXPECT_EQ(BodiesOf(ctx, *store, "T", 0), losing.bodies);
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
   EXPECT_EQ(sim.disk().ReadFile(LosingStore::File(1)), whole);
   EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// STORE-95: three pages share the first block of the file, and two the incomplete last one. The
+// reader asks for only one of them.
+SIM_TEST(QueueMender, ReplacesABadSectorThatSeveralPagesShare) {
+  LosingStore losing(ctx, sim);
+  const std::string whole = sim.disk().ReadFile(LosingStore::File(1)).value();
+  for (const uint64_t sector : {0, 4096}) {
+    SCOPED_TRACE(sector);
+    const auto store = losing.Open(ctx);
+    sim.disk().BreakSector(LosingStore::File(1), sector).value();
+    sim.disk().DropCache();
+    const auto got = store->Get(ctx, {.topic = "T", .from = {650}});
+    ASSERT_TRUE(got.has_value()) << got.error().ToString();
+    EXPECT_EQ(BodyOf(got->messages.at(0)), "650");
+    ctx.SleepFor(seconds(1)).value();
+    sim.disk().DropCache();
+    EXPECT_EQ(runtime::ReadWholeFile(ctx, sim.files(), LosingStore::File(1)), whole);
+    store->Close(ctx).value();
+  }
+}
+
+// STORE-95: the disk takes no writes, so the readers have only the pages in memory.
+SIM_TEST(QueueMender, ServesRepairedPagesThatCannotBeWritten) {
+  LosingStore losing(ctx, sim);
+  sim.disk().RemoveFile(LosingStore::File(1)).value();
+  const auto store = losing.Open(ctx);
+  sim.disk().SetCapacity(sim.disk().used_bytes());
+  EXPECT_EQ(BodiesOf(ctx, *store, "T", 0), losing.bodies);
+  sim.disk().SetCapacity(uint64_t{1} << 40);
+  store->Close(ctx).value();
+}
+
+// STORE-95: the block behind the queue's last entry has a bad sector, and belongs to no page.
+SIM_TEST(QueueMender, AQueueGrowsIntoABadSector) {
+  LosingStore losing(ctx, sim);
+  const auto store = losing.Open(ctx);
+  // A block of a sparse file has no sectors until it has data.
+  sim.disk().Corrupt(LosingStore::File(2), 7999, AsBytes("x")).value();
+  sim.disk().BreakSector(LosingStore::File(2), 4096).value();
+  sim.disk().DropCache();
+  for (int i = 0; i < 10; ++i) store->Put(ctx, TestMessage("T", 0, "next")).value();
+  ctx.SleepFor(seconds(10)).value();
+  EXPECT_EQ(store->Stats().unwritten_queue_count, 0);
+  store->Close(ctx).value();
 }
 
 constexpr int kRottingLength = 24;

@@ -87,21 +87,23 @@ Result<std::optional<ConsumeQueueUnit>> UnitSearch::FollowHint(Context& ctx,
 }
 
 Result<std::vector<ConsumeQueueUnit>> UnitSearch::RightUnits(
-    Context& ctx, const QueueRef& queue, QueueOffset from, std::span<const ConsumeQueueUnit> hints,
-    bool is_intact) {
+    Context& ctx, const QueueRef& queue, const QueuePages::Page& page,
+    std::span<const ConsumeQueueUnit> hints) {
+  const QueueOffset from = page.begin;
   const uint64_t cuts = state_.hot.resets();
   const auto offset_of = [&](size_t i) { return from + static_cast<int64_t>(i); };
   std::vector<ConsumeQueueUnit> units(hints.size(), ConsumeQueueUnit::Hole());
   size_t expired = 0;
   for (; expired < hints.size() && offset_of(expired) < queue->min(); ++expired) {
-    if (is_intact) units[expired] = hints[expired];
+    if (page.intact) units[expired] = hints[expired];
   }
   for (size_t i = expired; i < hints.size(); ++i) {
+    if (hints[i] == ConsumeQueueUnit{}) continue;  // Zeros lead nowhere.
     RMQ_TRY(const auto followed, FollowHint(ctx, *queue, offset_of(i), hints[i]));
     units[i] = followed.value_or(ConsumeQueueUnit::Hole());
     const bool has_other_code =
         queue->topic() == wire::kScheduleTopic || IsPlaceOfTagsCode(hints[i].tags_code);
-    if (is_intact && followed.has_value() && has_other_code)
+    if (page.intact && followed.has_value() && has_other_code)
       units[i].tags_code = hints[i].tags_code;
   }
   // Each run of holes is searched for between its neighbours.
@@ -118,7 +120,8 @@ Result<std::vector<ConsumeQueueUnit>> UnitSearch::RightUnits(
     RMQ_TRY(const auto found, FindInLog(ctx, queue, offset_of(begin), offset_of(end), where));
     for (size_t i = begin; i < end; ++i) {
       units[i] = found[i - begin];
-      RMQ_SOMETIMES("store: a wrong unit is found right in the log", !units[i].hole());
+      RMQ_SOMETIMES("store: a wrong unit is found right in the log",
+                    !units[i].hole() && page.read_error.empty());
       if (!units[i].hole()) continue;
       RMQ_TRY(const bool is_lost, IsOfLostMessage(ctx, hints[i], where));
       if (is_lost) units[i] = hints[i];
@@ -144,8 +147,7 @@ Result<bool> UnitSearch::IsOfLostMessage(Context& ctx, const ConsumeQueueUnit& h
   const auto owner = state_.queues->Find(message->topic, message->queue_id);
   if (owner == nullptr || at < owner->min() || at >= owner->max()) return true;
   std::vector<ConsumeQueueUnit> units;
-  const Result<void> read =
-      state_.queues->Read(&ctx, owner, at, 1, units, /*repair_deadline=*/Tick{});
+  const Result<void> read = state_.queues->Read(&ctx, owner, at, 1, units, QueuePages::kNoRepair);
   RMQ_TRY(ctx.Check());
   return read.has_value() && (units.empty() || units[0].offset != hint.offset);
 }
@@ -175,7 +177,7 @@ Result<UnitSearch::Surroundings> UnitSearch::SurroundingsOf(Context& ctx, const 
       units.clear();
       const QueueOffset at = edge + direction * distance;
       const Result<void> read =
-          state_.queues->Read(&ctx, queue, at, 1, units, /*repair_deadline=*/Tick{});
+          state_.queues->Read(&ctx, queue, at, 1, units, QueuePages::kNoRepair);
       if (read.has_value() && units.empty()) break;
       const Result<Probe> probe =
           read.has_value() ? ProbeAt(ctx, *queue, at, units[0].offset) : Fail(read.error());
@@ -186,12 +188,6 @@ Result<UnitSearch::Surroundings> UnitSearch::SurroundingsOf(Context& ctx, const 
     }
   }
   return where;
-}
-
-Result<std::vector<ConsumeQueueUnit>> UnitSearch::UnitsInLog(Context& ctx, const QueueRef& queue,
-                                                             QueueOffset from, QueueOffset to) {
-  RMQ_TRY(const Surroundings where, SurroundingsOf(ctx, queue, from, to));
-  return FindInLog(ctx, queue, from, to, where);
 }
 
 Result<std::vector<ConsumeQueueUnit>> UnitSearch::FindInLog(Context& ctx, const QueueRef& queue,

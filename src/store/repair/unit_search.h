@@ -20,17 +20,13 @@ class UnitSearch {
 
   explicit UnitSearch(StoreState& state) : state_(state) {}
 
-  // What the log says the units [from, to) are; a hole where there is no message. Searches between
-  // their nearest good neighbours, as much of the log as it has to.
-  Result<std::vector<ConsumeQueueUnit>> UnitsInLog(Context& ctx, const QueueRef& queue,
-                                                   QueueOffset from, QueueOffset to);
-  // The same for the units from `from` on that a page has as `hints`. It searches only for those
-  // that don't lead to their message. The unit of a lost message stays. If the page `is_intact`,
-  // so does what the log can't tell: expired units, and tags codes that are no hash.
+  // What the log says the entries of `page` are; a hole where there is no message. `hints` has one
+  // guess for each. It searches only for those that don't lead to their message, between their
+  // nearest good neighbours. The entry of a lost message stays. If the page is intact, so does what
+  // the log can't tell: expired entries, and tags codes that are no hash.
   Result<std::vector<ConsumeQueueUnit>> RightUnits(Context& ctx, const QueueRef& queue,
-                                                   QueueOffset from,
-                                                   std::span<const ConsumeQueueUnit> hints,
-                                                   bool is_intact);
+                                                   const QueuePages::Page& page,
+                                                   std::span<const ConsumeQueueUnit> hints);
   // `unit` is right, but a reader has not found its message, for the reason `why`. False: a second
   // read doesn't find it either, and it is noted as lost; or it has expired.
   Result<bool> ReadAgain(Context& ctx, const ConsumeQueue& queue, QueueOffset at,
