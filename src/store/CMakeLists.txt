@@ -33,6 +33,7 @@ rmq_library(NAME store
     queue/queue_search.cc
     queue/queue_snapshot.cc
     queue/queue_table.cc
+    queue/removed_queues.cc
     queue/topic_deletions.cc
     record_reader.cc
     recovery/queue_replay.cc
@@ -78,6 +79,7 @@ rmq_test(NAME store_test
   DEPS rmq::store rmq::sim rmq::store_image)
 rmq_test(NAME store_recovery_test
   SRCS repair/queue_mender_test.cc recovery/recovery_test.cc store_states_test.cc recovery/truncation_test.cc
+    queue/removed_queues_test.cc
   DEPS rmq::store rmq::sim rmq::store_image)
 rmq_test(NAME store_crash_test SRCS store_crash_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME store_model_test SRCS store_model_test.cc

@@ -74,14 +74,16 @@ Result<void> FloorKeeper::SettleQueue(Context& ctx, const ConsumeQueueStore::Que
   return {};
 }
 
-// A start after a crash in between finds fewer queues than the checkpoint has, and rebuilds all.
 Result<void> FloorKeeper::RemoveEnded(Context& ctx) {
   if (ended_.empty()) return {};
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
-  RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
+  // A queue that ends during the sync waits for the next round.
+  const std::vector<ConsumeQueueStore::QueueRef> ended = ended_;
+  RMQ_TRY(checkpointer_.SyncLogAndPrepareRemoval(ctx));
+  ended_.erase(ended_.begin(), ended_.begin() + std::ssize(ended));
   RMQ_REACHED("store: light queues that have ended are removed");
   const auto may_go = [this](const ConsumeQueue& queue) { return state_.floors.HasEnded(queue); };
-  RMQ_TRY(state_.queues->ForgetQueues(ctx, std::exchange(ended_, {}), may_go));
+  RMQ_TRY(state_.queues->ForgetQueues(ctx, ended, may_go));
   return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
 }
 

@@ -362,9 +362,13 @@ Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic
     if (!is_noted) return NoteDeletion(ctx, topic);
     return state_.deletions.Save(ctx, *state_.directory);  // An earlier attempt may have failed.
   }
-  RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
-  RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->RemoveTopic(
-      ctx, topic, [&](Context& own) { return NoteDeletion(own, topic); })));
+  RMQ_TRY(checkpointer_.PrepareRemoval(ctx));
+  Result<void> noted;
+  RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->RemoveTopic(ctx, topic, [&](Context& own) {
+    noted = NoteDeletion(own, topic);
+    return state_.deletions.is_saved() ? Result<void>() : noted;
+  })));
+  RMQ_TRY(noted);
   if (appender_.writing() != Writing::kRefused || gate_.closed()) {
     return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
   }
@@ -391,21 +395,26 @@ Result<int> LocalMessageStore::CleanExpiredQueues(Context& ctx, const QueuePredi
                                                   const QueueCallback& forgotten) {
   RMQ_TRY(state_.CheckUsable());
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
-  int removed = 0;
+  const auto may_go = [&](const ConsumeQueue& queue) {
+    return queue.expired() && !in_use(queue.topic(), queue.queue_id());
+  };
+  std::vector<ConsumeQueueStore::QueueRef> unused;
   for (const std::string& topic : state_.queues->Topics()) {
     for (const auto& queue : state_.queues->QueuesOf(topic)) {
-      if (!queue->expired() || in_use(topic, queue->queue_id())) continue;
-      RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
-      RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->RemoveQueue(ctx, queue, [&] {
-        RMQ_LOG_EVENT(state_.runtime.log(), kInfo, "store", "store.queue-removed",
-                      "removing the unused queue {}/{}: all its messages have expired", topic,
-                      queue->queue_id());
-        forgotten(topic, queue->queue_id());
-      })));
-      ++removed;
+      if (may_go(*queue)) unused.push_back(queue);
     }
   }
-  if (removed > 0) RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
+  if (unused.empty()) return 0;
+  RMQ_TRY(checkpointer_.PrepareRemoval(ctx));
+  const Result<int> removed =
+      state_.queues->RemoveQueues(ctx, unused, may_go, [&](const ConsumeQueue& queue) {
+        RMQ_LOG_EVENT(state_.runtime.log(), kInfo, "store", "store.queue-removed",
+                      "removing the unused queue {}/{}: all its messages have expired",
+                      queue.topic(), queue.queue_id());
+        forgotten(queue.topic(), queue.queue_id());
+      });
+  if (!removed.has_value()) RMQ_TRY(appender_.FailIfDataMayBeLost(Fail(removed.error())));
+  RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
   return removed;
 }
 

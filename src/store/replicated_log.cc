@@ -429,7 +429,8 @@ Result<void> ReplicatedLog::MoveQueueTo(Context& ctx, const wire::StoredMessage&
       // Each replica removes a lite topic that has ended in its own time (LITE-9).
       RMQ_REACHED("store: a copied light queue begins anew");
     }
-    RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
+    RMQ_TRY(queue->max().value > 0 ? checkpointer_.SyncLogAndPrepareRemoval(ctx)
+                                   : checkpointer_.ForgetQueueSnapshot(ctx));
     return appender_.FailIfDataMayBeLost(state_.queues->RestartQueue(ctx, queue, offset));
   }
   if (!possible || !follows) {

@@ -1360,7 +1360,7 @@ SIM_TEST(Retention, ForgetsNoQueueThatGetsAMessageMeanwhile) {
   runtime::TaskGroup cleaner(ctx);
   cleaner.Spawn("cleaner", [&](Context& own) {
     const auto nobody = [](std::string_view, int32_t) { return false; };
-    EXPECT_EQ(store->CleanExpiredQueues(own, nobody, [](std::string_view, int32_t) {}).value(), 1);
+    EXPECT_EQ(store->CleanExpiredQueues(own, nobody, [](std::string_view, int32_t) {}).value(), 0);
   });
   ASSERT_TRUE(ctx.SleepFor(milliseconds(500)).has_value());
   store->Put(ctx, TestMessage("idle", 0, "late")).value();

@@ -1,7 +1,7 @@
 #include "harness/checkers/causes.h"
 
 #include <algorithm>
-#include <cstdlib>
+#include <limits>
 
 #include "harness/cluster/broker_group.h"
 #include "sim/machine.h"
@@ -27,31 +27,23 @@ bool IsInLaterTermThanItsLog(Cluster& cluster, int node) {
          });
 }
 
-// STORE-27. One of the two copies may have a changed bit (SWARM-52).
-int64_t LastDeletionOn(const sim::Disk& disk) {
-  constexpr std::string_view kField = R"("before":)";
-  int64_t last = -1;
-  for (const char* path : {"store/deletions", "store/deletions.twin"}) {
-    const std::string text = disk.ReadFile(path).value_or("");
-    for (size_t at = text.find(kField); at != std::string::npos; at = text.find(kField, at + 1)) {
-      last = std::max<int64_t>(last, std::strtoll(&text[at + kField.size()], nullptr, 10));
-    }
-  }
-  return last;
+// A start, retention and a truncation after a failover remove index files before the checkpoint
+// says so.
+bool MayHaveInterruptedIndexCut(Cluster& cluster, int node) {
+  if (!cluster.SinceCleanStop(node).crash) return false;
+  return cluster.SinceCleanStop(node).during_start ||
+         WasGiven(Cause::kRetention | Cause::kFailover, cluster, node);
 }
 
-// Retention, a failover, a recovery and the end of lite topics remove queues, too, but leave no
-// note of when they did.
-bool MayHaveInterruptedRemoval(Cluster& cluster, int node) {
+// STORE-65. While a store derives queues from its log again, its checkpoint has a sum that no
+// queues can have.
+bool HasUnfinishedRebuild(Cluster& cluster, int node) {
   if (!cluster.SinceCleanStop(node).crash) return false;
-  if (cluster.SinceCleanStop(node).during_start) return true;
-  if (WasGiven(Cause::kRetention | Cause::kFailover, cluster, node)) return true;
-  if (cluster.oracle().LiteTopicsMayEndAt(Cluster::BrokerName(cluster.BrokerOf(node)))) return true;
   const sim::Disk& disk = cluster.broker_machine(node).disk();
   const std::string page = disk.ReadFile("store/checkpoint").value_or("");
   const std::optional<store::Checkpoint> checkpoint = store::DecodeCheckpoint(AsBytes(page));
   return checkpoint.has_value() && checkpoint->positions.has_value() &&
-         checkpoint->positions->queues_durable.value <= LastDeletionOn(disk);
+         checkpoint->positions->queue_offset_sum == std::numeric_limits<uint64_t>::max();
 }
 
 bool HasLostData(const Cluster& cluster, int node) {
@@ -101,8 +93,10 @@ bool WasGivenOne(Cause cause, Cluster& cluster, int node) {
       return DiskHasLeftTraces(cluster, node);
     case Cause::kReplacedStore:
       return cluster.StoreReplacedSince(node, Tick{});
-    case Cause::kInterruptedRemoval:
-      return MayHaveInterruptedRemoval(cluster, node);
+    case Cause::kInterruptedIndexCut:
+      return MayHaveInterruptedIndexCut(cluster, node);
+    case Cause::kUnfinishedRebuild:
+      return HasUnfinishedRebuild(cluster, node);
     case Cause::kReplicas:
       return cluster.group(broker) != nullptr;
     case Cause::kHolesInOldStore:
@@ -196,7 +190,7 @@ bool WasGiven(Cause causes, Cluster& cluster, int node) {
   // A mistake may do to a store what a crash or a failover does, but it damages no disk.
   using enum Cause;
   constexpr Cause kOfMistakes = kCrash | kPowerCut | kFailover | kLostMessages | kLossAtAMember |
-                                kInterruptedRemoval | kDiskFaultInGroup;
+                                kInterruptedIndexCut | kUnfinishedRebuild | kDiskFaultInGroup;
   if ((std::to_underlying(causes) & std::to_underlying(kOfMistakes)) != 0) {
     causes = causes | kMistake;
   }

@@ -27,16 +27,17 @@ enum class Cause : uint32_t {
   kReplacedStore = 1 << 11,  // by an empty disk, a backup or another member's store
   kLaterTerm = 1 << 12,      // at a DLedger member, than that of the last epoch of this node's log
   kFirstStart = 1 << 13,
-  kInterruptedRemoval = 1 << 14,  // a crash between the removal of queues and the next checkpoint
-  kReplicas = 1 << 15,            // The node may have been a replica, which runs no timers.
-  kHolesInOldStore = 1 << 16,     // SWARM-20: its log begins at 0, and its queues do not.
-  kRot = 1 << 17,                 // SWARM-52, SWARM-53: in a file that is made from the log
-  kFailedRead = 1 << 18,          // SWARM-54
+  kInterruptedIndexCut = 1 << 14,  // a crash between the removal of index files and a checkpoint
+  kReplicas = 1 << 15,             // The node may have been a replica, which runs no timers.
+  kHolesInOldStore = 1 << 16,      // SWARM-20: its log begins at 0, and its queues do not.
+  kRot = 1 << 17,                  // SWARM-52, SWARM-53: in a file that is made from the log
+  kFailedRead = 1 << 18,           // SWARM-54
   kShorterLeader = 1 << 19,  // A leader of its replica group may have lacked acknowledged data.
   kLostData = 1 << 20,       // Its own store has lost something that it had reported.
   kReplacedController = 1 << 21,  // The disk of a controller was emptied or restored.
   kMistake = 1 << 22,             // An operator has made a mistake with its broker.
   kPromotion = 1 << 23,           // of a slave by the operator
+  kUnfinishedRebuild = 1 << 24,   // a crash while the checkpoint covered no queues
 };
 
 constexpr Cause operator|(Cause one, Cause other) {

@@ -42,8 +42,8 @@ constexpr auto kCausesOfEvents = std::to_array<CausesOfEvent>({
     // Queues and the index.
     {"store.topic-deletion-interrupted", kCrash | kFailedDisk},
     {"store.queue-differs-from-log", kPowerCut | kBadDisk},
-    {"store.queues-not-loaded", kHolesInOldStore | kInterruptedRemoval | kBadDisk},
-    {"store.queues-rebuilt", kInterruptedRemoval | kBadDisk},
+    {"store.queues-not-loaded", kHolesInOldStore | kUnfinishedRebuild | kBadDisk},
+    {"store.queues-rebuilt", kUnfinishedRebuild | kBadDisk},
     {"store.queue-entries-unreadable", kFailingDisk | kFailedRead},
     {"store.page-rewritten", kBadDisk},
     {"store.index-rebuilt", kBadDisk},
@@ -96,7 +96,7 @@ constexpr auto kCausesOfMarks = std::to_array<CausesOfMark>({
     {"store: a page of a queue is corrupt", kBadDisk},
     // The index.
     {"store: damaged index files are made again", kCrash | kBadDisk},
-    {"store: promised index files are missing", kInterruptedRemoval | kBadDisk},
+    {"store: promised index files are missing", kInterruptedIndexCut | kBadDisk},
     {"store: an index file with a bad sector is made again", kFailingDisk},
     // Timers.
     {"timers: a damaged timer log is made again", kFailingDisk | kRot | kFailedRead},

@@ -102,9 +102,6 @@ class Oracle {
   [[nodiscard]] bool WasPurged(const std::string& broker_name, const std::string& topic) const {
     return topics_.Had(TopicHistory::Kind::kPurge, broker_name, topic);
   }
-  [[nodiscard]] bool LiteTopicsMayEndAt(const std::string& broker_name) const {
-    return topics_.LiteTopicsMayEndAt(broker_name);
-  }
   // Also true if its lite topics expire.
   [[nodiscard]] bool HasReserveTime(const std::string& broker_name,
                                     const std::string& topic) const {

@@ -43,11 +43,6 @@ class TopicHistory {
       return change.kind == kind && change.until >= since && change.group == group;
     });
   }
-  [[nodiscard]] bool LiteTopicsMayEndAt(const std::string& broker) const {
-    return std::ranges::any_of(topics_, [&](const auto& entry) {
-      return entry.first.first == broker && entry.second.lite_expiration < nanoseconds::max();
-    });
-  }
 
   // The cluster is healed, and no request from the fault phase is still on its way.
   void Settle(Tick now) {

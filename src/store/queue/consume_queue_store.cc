@@ -42,7 +42,8 @@ ConsumeQueueStore::ConsumeQueueStore(runtime::FileSystem& disk, ChecksumFiles& c
                     .max_single_syncs = options.max_single_syncs}),
       checksums_(checksum_files, options.file_units),
       pages_(files_, checksums_),
-      remover_(table_, files_, checksums_) {}
+      remover_(table_, files_, checksums_),
+      removed_(options.store_directory) {}
 
 // --- starting ---
 
@@ -51,6 +52,7 @@ Result<void> ConsumeQueueStore::Load(Context& ctx, const QueueLoader::Limits& li
   files_.set_after_crash(limits.cut);
   QueueLoader loader(table_, files_, checksums_, pages_, limits);
   RMQ_TRY(loader.LoadAll(ctx));
+  for (const auto& [name, queue] : removed_.all()) remover_.AddLeftover(name.first, name.second);
   uncut_ = loader.TakeUncut();
   return {};
 }
@@ -72,6 +74,7 @@ void ConsumeQueueStore::Forget() {
   table_.ForEach([&](const QueueRef& queue) { pages_.Forget(*queue); });
   table_.RemoveAll();
   files_.ForgetAll();
+  remover_.ForgetLeftovers();
   uncut_.clear();
 }
 
@@ -145,6 +148,16 @@ Result<void> ConsumeQueueStore::Sync(Context& ctx) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   RMQ_TRY(remover_.RemoveLeftovers(ctx));
   return files_.Sync(ctx);
+}
+
+uint64_t ConsumeQueueStore::CountedFirstSum() const {
+  int64_t sum = 0;
+  table_.ForEach([&](const QueueRef& queue) {
+    const bool is_new = removed_.Find(queue->topic(), queue->queue_id()) != nullptr;
+    if (!is_new) sum += layout_.FileOf(queue->min());
+  });
+  for (const auto& [name, queue] : removed_.all()) sum += layout_.FileOf(queue.min);
+  return static_cast<uint64_t>(sum);
 }
 
 QueueSnapshot ConsumeQueueStore::Snapshot(CommitLogOffset position) const {
@@ -323,7 +336,7 @@ void ConsumeQueueStore::ForgetQueue(const QueueRef& queue) {
 }
 
 Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic,
-                                            UniqueFunction<Result<void>(Context&)> forgotten) {
+                                            UniqueFunction<Result<void>(Context&)> note_deletion) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   const std::vector<QueueRef> queues = QueuesOf(topic);
   if (queues.empty()) return {};
@@ -332,43 +345,66 @@ Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic
     remover_.AddLeftover(queue->topic(), queue->queue_id());
   }
   // New queues of the topic must not find the old files, so these go even if the call fails.
-  Result<void> noted = forgotten(ctx);
+  Result<void> noted = note_deletion(ctx);
+  // Without the note the deletion has failed, and a start has to bring the queues back.
+  if (noted.has_value()) {
+    for (const QueueRef& queue : queues) removed_.Add(StateOf(*queue));
+    removed_.Save(ctx);
+  }
   Context finishing = ctx.WithoutEnd();
   for (const QueueRef& queue : queues) RMQ_TRY(remover_.RemoveLeftoverOf(finishing, *queue));
   RMQ_TRY(remover_.RemoveTopicDirectory(finishing, queues.front()->topic(), queues));
   return noted;
 }
 
-Result<void> ConsumeQueueStore::RemoveQueue(Context& ctx, const QueueRef& queue,
-                                            const std::function<void()>& forgotten) {
+// The lock keeps a write-back from removing their files before the record is saved.
+Result<std::vector<ConsumeQueueStore::QueueRef>> ConsumeQueueStore::ForgetAndRecord(
+    Context& ctx, const std::vector<QueueRef>& queues, const QueuePredicate& may_go,
+    const QueueCallback& forgotten) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
-  if (queue->removed || !queue->expired()) return {};
-  RMQ_REACHED("store: an expired queue is removed");
-  ForgetQueue(queue);
-  forgotten();
-  remover_.AddLeftover(queue->topic(), queue->queue_id());
-  RMQ_TRY(remover_.RemoveLeftoverOf(ctx, *queue));
-  return remover_.RemoveDirectory(ctx, *queue);
-}
-
-Result<void> ConsumeQueueStore::ForgetQueues(
-    Context& ctx, const std::vector<QueueRef>& queues,
-    const std::function<bool(const ConsumeQueue&)>& may_go) {
-  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  std::vector<QueueRef> gone;
   for (const QueueRef& queue : queues) {
     if (queue->removed || queue->next() != queue->max() || !may_go(*queue)) continue;
     ForgetQueue(queue);
     remover_.AddLeftover(queue->topic(), queue->queue_id());
+    removed_.Add(StateOf(*queue));
+    forgotten(*queue);
+    gone.push_back(queue);
   }
+  if (!gone.empty()) removed_.Save(ctx);
+  return gone;
+}
+
+Result<void> ConsumeQueueStore::ForgetQueues(Context& ctx, const std::vector<QueueRef>& queues,
+                                             const QueuePredicate& may_go) {
+  RMQ_TRY(ForgetAndRecord(ctx, queues, may_go, [](const ConsumeQueue&) {}));
   return {};
+}
+
+Result<int> ConsumeQueueStore::RemoveQueues(Context& ctx, const std::vector<QueueRef>& queues,
+                                            const QueuePredicate& may_go,
+                                            const QueueCallback& forgotten) {
+  RMQ_TRY(const std::vector<QueueRef> gone, ForgetAndRecord(ctx, queues, may_go, forgotten));
+  for (const QueueRef& queue : gone) {
+    RMQ_REACHED("store: an expired queue is removed");
+    // Write-backs get their turn between two queues.
+    RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+    RMQ_TRY(remover_.RemoveLeftoverOf(ctx, *queue));
+    RMQ_TRY(remover_.RemoveDirectory(ctx, *queue));
+  }
+  return static_cast<int>(gone.size());
 }
 
 Result<void> ConsumeQueueStore::RestartQueue(Context& ctx, const QueueRef& queue, QueueOffset at) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   RMQ_REACHED("store: a queue starts over");
+  const QueueState former = StateOf(*queue);
   pages_.Forget(*queue);
   queue->Restart(at);
   queue->Unlink();
+  removed_.Add(former);
+  // No checkpoint counts a queue that never had an entry. A new replica restarts each of its own.
+  if (former.max.value > 0) removed_.Save(ctx);
   return files_.NoteWrite(queue, remover_.RemoveFiles(ctx, queue->topic(), queue->queue_id()));
 }
 

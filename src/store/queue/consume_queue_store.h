@@ -5,6 +5,7 @@
 //   QueuePages     reads, writes and cuts the checksummed pages of their files
 //   QueueFiles     opens and syncs the files
 //   QueueRemover   removes the files of whole queues
+//   RemovedQueues  lists those that the last checkpoint still counts
 //   QueueLoader    finds the queues of an earlier run
 //
 // Dispatch appends entries in memory and never suspends. WriteBack brings them to their files in
@@ -38,6 +39,7 @@
 #include "store/queue/queue_search.h"
 #include "store/queue/queue_snapshot.h"
 #include "store/queue/queue_table.h"
+#include "store/queue/removed_queues.h"
 
 namespace rmq::store {
 
@@ -49,10 +51,13 @@ class ConsumeQueueStore {
     size_t max_open_files = 100;
     size_t max_single_syncs = 1000;     // of files; for more the whole file system is synced
     const LogDamage* damage = nullptr;  // of the log; outlives this. Null: there is none.
+    runtime::Directory* store_directory = nullptr;  // for RemovedQueues
   };
   using QueueRef = QueueTable::QueueRef;
   using Totals = QueueTable::Totals;
   using Front = QueueFront;
+  using QueuePredicate = std::function<bool(const ConsumeQueue&)>;
+  using QueueCallback = std::function<void(const ConsumeQueue&)>;
   using SavedChecksums = std::span<const QueueChecksums::Saved>;
 
   ConsumeQueueStore(runtime::FileSystem& disk, ChecksumFiles& checksum_files, Options options);
@@ -83,7 +88,8 @@ class ConsumeQueueStore {
 
   // --- starting ---
 
-  // As QueueLoader::LoadAll. With Limits::cut, CutFiles has to follow.
+  // As QueueLoader::LoadAll. With Limits::cut, CutFiles has to follow. The files of the removed()
+  // queues go with the next Sync.
   Result<void> Load(Context& ctx, const QueueLoader::Limits& limits);
   // Takes the queues' state from a snapshot instead, without a look at the files. With `cut` these
   // may hold anything behind the last entry of a queue that got messages after the snapshot. That
@@ -122,6 +128,8 @@ class ConsumeQueueStore {
   // Their files say neither what they hold nor where they end (STORE-94).
   std::vector<QueueFiles::Unwritten> UnwrittenQueues() const { return files_.UnwrittenQueues(); }
   size_t unwritten_count() const { return files_.unwritten_count(); }
+  // Totals::first_sum of the queues that the last checkpoint counts, with today's minimum offsets.
+  uint64_t CountedFirstSum() const;
   // What Restore takes, once everything there is now is written back and synced. `position`: the
   // end of the dispatched log.
   QueueSnapshot Snapshot(CommitLogOffset position) const;
@@ -160,20 +168,21 @@ class ConsumeQueueStore {
   // Removes them, the oldest first, durably.
   Result<void> RemoveExpired(Context& ctx, const QueueRef& queue);
 
-  // --- removing ---
+  // --- removing: a running store calls Checkpointer::PrepareRemoval first ---
 
-  // Forgets the queues of a topic, calls `forgotten`, and removes their files, durably. Returns the
-  // first failure. Each Sync tries again to remove the files that are left.
+  RemovedQueues& removed() { return removed_; }
+  // Forgets the queues of a topic, calls `note_deletion`, and removes their files, durably. Returns
+  // the first failure. Each Sync tries again to remove the files that are left.
   Result<void> RemoveTopic(Context& ctx, std::string_view topic,
-                           UniqueFunction<Result<void>(Context&)> forgotten);
-  // Removes one queue in the same way, unless something has come into it. `forgotten` is called in
-  // the step in which it is forgotten.
-  Result<void> RemoveQueue(Context& ctx, const QueueRef& queue,
-                           const std::function<void()>& forgotten);
+                           UniqueFunction<Result<void>(Context&)> note_deletion);
   // Forgets those of `queues` that `may_go` and have no message on its way. The next Sync removes
-  // their files and directories.
+  // their files.
   Result<void> ForgetQueues(Context& ctx, const std::vector<QueueRef>& queues,
-                            const std::function<bool(const ConsumeQueue&)>& may_go);
+                            const QueuePredicate& may_go);
+  // The same, but it removes their files and directories itself, and returns how many they were.
+  // `forgotten` is called in the step in which a queue is forgotten.
+  Result<int> RemoveQueues(Context& ctx, const std::vector<QueueRef>& queues,
+                           const QueuePredicate& may_go, const QueueCallback& forgotten);
   // Empties `queue` and removes its files; its first entry will be `at`.
   Result<void> RestartQueue(Context& ctx, const QueueRef& queue, QueueOffset at);
   // Whether a failed removal may have left files of `topic`.
@@ -205,6 +214,9 @@ class ConsumeQueueStore {
   UncutQueue UncutOf(const QueueRef& queue) const;
   Result<void> TruncateQueue(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   void ForgetQueue(const QueueRef& queue);
+  Result<std::vector<QueueRef>> ForgetAndRecord(Context& ctx, const std::vector<QueueRef>& queues,
+                                                const QueuePredicate& may_go,
+                                                const QueueCallback& forgotten);
   Result<void> FindFrontAgain(Context& ctx, const QueueRef& queue);
 
   const QueueLayout layout_;
@@ -214,6 +226,7 @@ class ConsumeQueueStore {
   QueueChecksums checksums_;
   QueuePages pages_;
   QueueRemover remover_;
+  RemovedQueues removed_;
   CommitLogOffset log_begin_;
   std::vector<UncutQueue> uncut_;
   runtime::Mutex changing_files_;

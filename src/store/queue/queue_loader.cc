@@ -229,6 +229,7 @@ Result<void> QueueLoader::LoadAll(Context& ctx) {
 Result<void> QueueLoader::LoadTopic(Context& ctx, const std::string& topic) {
   RMQ_TRY(const std::vector<int32_t> ids, ListQueues(ctx, topic));
   for (const int32_t queue_id : ids) {
+    if (limits_.removed != nullptr && limits_.removed->Find(topic, queue_id) != nullptr) continue;
     RMQ_TRY(LoadQueue(ctx, topic, queue_id));
     if (const QueueRef queue = table_.Find(topic, queue_id)) RMQ_TRY(VerifyBounds(ctx, queue));
   }
@@ -241,9 +242,14 @@ Result<void> QueueLoader::LoadQueue(Context& ctx, const std::string& topic, int3
   // STORE-65: a power cut may leave a gap between the files that the start removes.
   if (!limits_.cut) RMQ_TRY(CheckSequence(*directory, files));
   // An entry behind the checkpoint may have lost its first bytes in a power cut. It then points
-  // before `limits_.end`, so only the checkpoint can say that it does not count.
+  // before the trusted end, so only the checkpoint can say that it does not count.
   const auto* saved =
       limits_.checksums_have_ends ? FindSavedQueue(limits_.checksums, topic, queue_id) : nullptr;
+  if (limits_.cut && limits_.checksums_have_ends && saved == nullptr) {
+    // The queue is younger than the checkpoint. The holes in front of it don't count either.
+    if (!files.empty()) uncut_.push_back({topic, queue_id, nullptr, files});
+    return {};
+  }
   const QueueOffset max_end = saved != nullptr ? saved->end : kNoQueueOffset;
   // From the newest file to the first that has an entry.
   for (size_t left = files.size(); left > 0; --left) {

@@ -22,6 +22,7 @@
 #include "store/queue/queue_pages.h"
 #include "store/queue/queue_snapshot.h"
 #include "store/queue/queue_table.h"
+#include "store/queue/removed_queues.h"
 
 namespace rmq::store {
 
@@ -47,6 +48,7 @@ class QueueLoader {
     std::span<const QueueChecksums::Saved> checksums;
     // `checksums` says where each of its queues ended when the log ended at `end`.
     bool checksums_have_ends = false;
+    const RemovedQueues* removed = nullptr;  // LoadAll does not look at their files.
   };
 
   // All outlive it. REQUIRES: the table is empty.

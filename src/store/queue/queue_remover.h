@@ -31,6 +31,7 @@ class QueueRemover {
   void AddLeftover(const std::string& topic, int32_t queue_id) {
     leftovers_.emplace(topic, queue_id);
   }
+  void ForgetLeftovers() { leftovers_.clear(); }
   [[nodiscard]] bool HasLeftovers(std::string_view topic) const;
 
   // Removes the files of a queue, durably. Its directory stays.

@@ -34,6 +34,7 @@ class TopicDeletions {
                                      runtime::Directory& directory);
   // Durable when it returns. Nothing happens if nothing has changed.
   Result<void> Save(Context& ctx, runtime::Directory& directory);
+  bool is_saved() const { return !changed_; }
 
   const Positions& positions() const { return positions_; }
   // The topic's messages before this were deleted.

@@ -73,6 +73,8 @@ Result<bool> QueueReplay::Add(Context& ctx, const wire::StoredMessage& message,
   if (!facts_.only_topic.empty() && message.topic != facts_.only_topic) return true;
   const auto deleted = state_.deletions.Find(message.topic);
   if (deleted.has_value() && message.physical_offset < *deleted) return true;
+  const QueueState* removed = state_.queues->removed().Find(message.topic, message.queue_id);
+  if (removed != nullptr && message.physical_offset < removed->last_offset) return true;
   const QueueOffset offset = message.queue_offset;
   if (offset < QueueOffset{0} || offset >= kNoQueueOffset) return NoteWrongOffset(message);
   ConsumeQueueStore::QueueRef queue = state_.queues->Find(message.topic, message.queue_id);
@@ -90,8 +92,9 @@ Result<bool> QueueReplay::Add(Context& ctx, const wire::StoredMessage& message,
   if (offset > queue->max()) {
     // Units in front of it are missing: they expired, or their messages are lost, or they should be
     // in files that are not there. Java has deleted the topic, if there is no file at all, and
-    // begins such a queue here, too.
-    if (!from_the_begin && !lost && !(facts_.queues_of_java && unknown)) return false;
+    // begins such a queue here, too. So does a replica with a queue that it has emptied (HA-3).
+    const bool may_begin_here = unknown && (facts_.queues_of_java || removed != nullptr);
+    if (!from_the_begin && !lost && !may_begin_here) return false;
     if (fresh) {
       RMQ_REACHED("store: a rebuilt queue begins behind offset 0");
       RMQ_TRY(state_.queues->RestartQueue(ctx, queue, offset));
@@ -119,6 +122,8 @@ Result<void> QueueReplay::AddToLightQueues(Context& ctx, const wire::StoredMessa
     if (!facts_.only_topic.empty() && name != facts_.only_topic) continue;
     const auto deleted = state_.deletions.Find(name);
     if (deleted.has_value() && message.physical_offset < *deleted) continue;
+    const QueueState* removed = state_.queues->removed().Find(name, 0);
+    if (removed != nullptr && message.physical_offset < removed->last_offset) continue;
 
     const ConsumeQueueStore::QueueRef queue = state_.queues->FindOrMake(name, 0);
     if (message.physical_offset < queue->last_offset()) continue;  // It is there.

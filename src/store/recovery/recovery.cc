@@ -51,6 +51,8 @@ Result<void> Recovery::Run(Context& ctx) {
   RMQ_TRY(RepairStateFiles(ctx));
   if (!restored_) RMQ_TRY(runtime::RemoveDurably(ctx, directory_, kAllQueues));
   RMQ_TRY(state_.log->RemoveExpired(ctx));
+  // Settle may move a deletion back to the end of the log.
+  const std::vector<ConsumeQueueStore::QueueRef> deleted = DeletedQueues(start);
   Result<void> settled = Settle(ctx, loaded ? std::min(start, end_) : state_.log->min_offset());
   if (loaded && !settled.has_value() && settled.error().code() == ErrorCode::kIoError) {
     RMQ_REACHED("store: a queue can't be cut that could be read");
@@ -69,6 +71,7 @@ Result<void> Recovery::Run(Context& ctx) {
                               .queues_of_java = of_java});
   bool replayed = false;
   if (loaded) {
+    RMQ_TRY(FinishDeletions(ctx, deleted));
     RMQ_TRY(replayed, replay.From(ctx, std::min(start, end_)));
   }
   if (!replayed) RMQ_TRY(RebuildQueues(ctx, replay));
@@ -103,7 +106,8 @@ Result<void> Recovery::Open(Context& ctx) {
                                  .file_units = options.consume_queue_file_units,
                                  .max_open_files = options.max_open_queue_files,
                                  .max_single_syncs = options.max_single_queue_syncs,
-                                 .damage = &state_.damage});
+                                 .damage = &state_.damage,
+                                 .store_directory = &directory_});
 
   RMQ_TRY(LoadStateFiles(ctx));
   RMQ_TRY(LoadChecksums(ctx));
@@ -413,6 +417,9 @@ CommitLogOffset Recovery::DispatchedEnd() const {
 // which is possible.
 Result<bool> Recovery::LoadQueuesUpTo(Context& ctx, CommitLogOffset start) {
   if (damaged_) return false;
+  if (!clean() && promises() != nullptr && start == promises()->queues_durable) {
+    RMQ_TRY(state_.queues->removed().Load(ctx, start));
+  }
   RMQ_TRY(bool loaded, LoadFromSnapshotOrFiles(ctx, start));
   if (loaded) {
     RMQ_TRY(loaded, CheckNewest(ctx));
@@ -437,10 +444,11 @@ Result<bool> Recovery::LoadFromSnapshotOrFiles(Context& ctx, CommitLogOffset sta
   if (!loaded) {
     RMQ_TRY(loaded, LoadFromFiles(ctx, std::min(start, end_)));
   }
-  if (const auto deleted = DeletedQueues(); loaded && !deleted.empty()) {
-    RMQ_REACHED("store: the deletion of a topic was interrupted");
-    RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.topic-deletion-interrupted",
-                  "rebuilding all queues: the deletion of topic {} was interrupted",
+  // Without a checkpoint of ours, nothing says that the other queues are whole.
+  if (const auto deleted = DeletedQueues(start);
+      loaded && !deleted.empty() && !state_.queues->removed().has_checkpoint()) {
+    RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.queues-rebuilt",
+                  "rebuilding all queues: the deleted topic {} still has some",
                   deleted.front()->topic());
     loaded = false;
   }
@@ -454,6 +462,7 @@ Result<bool> Recovery::LoadFromSnapshot(Context& ctx, CommitLogOffset start) {
   if (promises() == nullptr || start != promises()->queues_durable) return false;
   const auto& lost = state_.damage.ranges();
   if (!lost.empty() && lost.back().to > start) return false;
+  if (!state_.queues->removed().all().empty()) return false;
   auto read = ReadQueueSnapshot(ctx, directory_);
   if (!read.has_value() && read.error().code() == ErrorCode::kIoError) return false;
   RMQ_TRY(const auto snapshot, std::move(read));
@@ -479,7 +488,8 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
                                                   .cut = !clean(),
                                                   .damage = &state_.damage,
                                                   .checksums = queue_checksums_,
-                                                  .checksums_have_ends = ChecksumsEndAt(start)});
+                                                  .checksums_have_ends = ChecksumsEndAt(start),
+                                                  .removed = &state_.queues->removed()});
   if (!loaded.has_value()) {
     const ErrorCode code = loaded.error().code();
     if (code != ErrorCode::kCorruption && code != ErrorCode::kIoError) {
@@ -491,7 +501,7 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
   }
   if (promises() != nullptr && start == promises()->queues_durable) {
     const ConsumeQueueStore::Totals totals = state_.queues->totals();
-    const ConsumeQueueStore::Totals promised = PromisedTotals();
+    const ConsumeQueueStore::Totals promised = TotalsWithoutRemoved(start);
     if (totals == promised) return true;
     RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.queues-rebuilt",
                   "rebuilding all queues: {} hold {} offsets, the checkpoint expects {} with {}",
@@ -519,6 +529,22 @@ ConsumeQueueStore::Totals Recovery::PromisedTotals() const {
   return {.offset_sum = promises()->queue_offset_sum,
           .first_sum = promises()->queue_first_sum,
           .filled_count = promises()->queue_count};
+}
+
+// STORE-110. The checksums say which of the removed queues the checkpoint counts, and how far.
+ConsumeQueueStore::Totals Recovery::TotalsWithoutRemoved(CommitLogOffset start) const {
+  ConsumeQueueStore::Totals totals = PromisedTotals();
+  const RemovedQueues& removed = state_.queues->removed();
+  if (removed.all().empty() || !ChecksumsEndAt(start)) return totals;
+  const QueueLayout layout{.file_entries = state_.options.consume_queue_file_units};
+  for (const QueueChecksums::Saved& counted : queue_checksums_) {
+    const QueueState* queue = removed.Find(counted.topic, counted.queue_id);
+    if (queue == nullptr) continue;
+    totals.offset_sum -= static_cast<uint64_t>(counted.end.value);
+    totals.first_sum -= static_cast<uint64_t>(layout.FileOf(queue->min));
+    --totals.filled_count;
+  }
+  return totals;
 }
 
 // Where the log began when the sums of the checkpoint were drawn (RETAIN-10).
@@ -556,17 +582,31 @@ Result<bool> Recovery::UnitsMatchLog(Context& ctx) {
   return true;
 }
 
-// What a crash has left of topics that were being deleted (STORE-27).
-std::vector<ConsumeQueueStore::QueueRef> Recovery::DeletedQueues() const {
+// What a crash has left of topics that were being deleted (STORE-27). The queues are as they were
+// when the log ended at `start`.
+std::vector<ConsumeQueueStore::QueueRef> Recovery::DeletedQueues(CommitLogOffset start) const {
   std::vector<ConsumeQueueStore::QueueRef> deleted;
   for (const auto& [topic, places] : state_.deletions.positions()) {
+    const CommitLogOffset deletion = *places.rbegin();
     for (const auto& queue : state_.queues->QueuesOf(topic)) {
-      if (queue->last_offset().value > 0 && queue->last_offset() <= *places.rbegin()) {
-        deleted.push_back(queue);
-      }
+      const CommitLogOffset last = queue->last_offset();
+      // A queue that has only holes is as old as the checkpoint, at least.
+      const bool is_older = state_.queues->removed().has_checkpoint() && start < deletion;
+      if (last.value > 0 ? last <= deletion : is_older) deleted.push_back(queue);
     }
   }
   return deleted;
+}
+
+// The crash came after the note of the deletion, and before the record of its queues.
+Result<void> Recovery::FinishDeletions(Context& ctx,
+                                       const std::vector<ConsumeQueueStore::QueueRef>& deleted) {
+  if (deleted.empty()) return {};
+  RMQ_REACHED("store: the deletion of a topic was interrupted");
+  RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.topic-deletion-interrupted",
+                "the deletion of topic {} was interrupted; it is finished now",
+                deleted.front()->topic());
+  return state_.queues->ForgetQueues(ctx, deleted, [](const ConsumeQueue&) { return true; });
 }
 
 // What lies in front of the start of the scan is not read. But nothing may be appended to a log
@@ -686,9 +726,8 @@ Result<void> Recovery::RebuildQueues(Context& ctx, QueueReplay& replay) {
   RMQ_TRY(state_.queues->CutFiles(ctx));
   // What has stayed expired before anything that was deleted and is still in the log.
   for (const auto& [topic, places] : state_.deletions.positions()) {
-    for (const auto& queue : state_.queues->QueuesOf(topic)) {
-      RMQ_TRY(state_.queues->RemoveQueue(ctx, queue, /*forgotten=*/[] {}));
-    }
+    RMQ_TRY(state_.queues->RemoveQueues(ctx, state_.queues->QueuesOf(topic), &ConsumeQueue::expired,
+                                        /*forgotten=*/[](const ConsumeQueue&) {}));
   }
   return replay.All(ctx);
 }

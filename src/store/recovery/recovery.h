@@ -81,9 +81,12 @@ class Recovery {
   Result<bool> LoadFromFiles(Context& ctx, CommitLogOffset start);
   [[nodiscard]] bool ChecksumsEndAt(CommitLogOffset start) const;
   ConsumeQueueStore::Totals PromisedTotals() const;
+  ConsumeQueueStore::Totals TotalsWithoutRemoved(CommitLogOffset start) const;
   CommitLogOffset PromisedBegin() const;
   Result<bool> UnitsMatchLog(Context& ctx);
-  std::vector<ConsumeQueueStore::QueueRef> DeletedQueues() const;
+  std::vector<ConsumeQueueStore::QueueRef> DeletedQueues(CommitLogOffset start) const;
+  Result<void> FinishDeletions(Context& ctx,
+                               const std::vector<ConsumeQueueStore::QueueRef>& deleted);
   Result<bool> CheckNewest(Context& ctx);
   Result<void> CheckRebuild(Context& ctx);
 

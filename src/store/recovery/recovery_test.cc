@@ -1460,8 +1460,8 @@ SIM_TEST(Recovery, LeavesADeletedTopicOutWhenItRebuildsTheQueues) {
   }
 }
 
-// STORE-27: the deletion of a topic that fails, at any disk operation, and then a power cut have
-// all queues rebuilt. That must not bring back what was deleted before.
+// STORE-27: the deletion of a topic that fails, at any disk operation, and then a power cut may
+// have all queues rebuilt. That must not bring back what was deleted before.
 SIM_TEST(Recovery, FindsNoTopicAgainThatWasDeletedBeforeAnotherOne) {
   for (uint64_t nth = 1;; ++nth) {
     SCOPED_TRACE(nth);

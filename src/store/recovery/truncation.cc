@@ -38,10 +38,13 @@ Result<void> Truncation::To(Context& ctx, const Point& point) {
 Result<void> Truncation::PromiseNoQueues(Context& ctx) {
   RMQ_TRY(auto present, ReadCheckpoint(ctx, directory_, state_.options.commit_log_file_size));
   // Java's has given way to one of ours that promises none.
-  if (!present.has_value() || !present->positions.has_value()) return {};
-  present->positions->queue_offset_sum = std::numeric_limits<uint64_t>::max();
-  present->positions->clean_exit = false;
-  return OpenAndWrite(ctx, *present);
+  if (present.has_value() && present->positions.has_value()) {
+    present->positions->queue_offset_sum = std::numeric_limits<uint64_t>::max();
+    present->positions->clean_exit = false;
+    RMQ_TRY(OpenAndWrite(ctx, *present));
+  }
+  // Removed queues may come back now, and the next checkpoint may have the same offset.
+  return state_.queues->removed().Reset(ctx, std::nullopt);
 }
 
 Result<void> Truncation::DropExpired(Context& ctx) {

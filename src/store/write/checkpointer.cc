@@ -121,6 +121,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   if (positions.checksums.has_value()) state_.checksum_files->NoteNamed(*positions.checksums);
   last_ = checkpoint;
   state_.newly_deleted_topics.clear();  // A deletion holds the lock.
+  RMQ_TRY(state_.queues->removed().Reset(ctx, positions.queues_durable));
   // Last, and not on a full disk: the queues need the space more.
   if (!clean_exit && !state_.disk.Plan().is_short) state_.queues->SealChecksums(ctx);
   return {};
@@ -183,10 +184,23 @@ Result<void> Checkpointer::WriteFrontLocked(Context& ctx) {
     positions.index_file_count -= std::min(gone, positions.index_file_count);
   }
   positions.log_begin = log_begin;
-  positions.queue_first_sum = state_.queues->totals().first_sum;
+  positions.queue_first_sum = state_.queues->CountedFirstSum();
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
   last_ = checkpoint;
   return {};
+}
+
+Result<void> Checkpointer::PrepareRemoval(Context& ctx) {
+  RMQ_TRY(ForgetQueueSnapshot(ctx));
+  // A start takes the minimum offsets of the removed queues out of the checkpoint's sum, so both
+  // have to be for the same begin of the log. If they are not, it rebuilds the queues.
+  if (state_.queues->log_begin() <= promised()) static_cast<void>(WriteFrontLocked(ctx));
+  return state_.CheckUsable();
+}
+
+Result<void> Checkpointer::SyncLogAndPrepareRemoval(Context& ctx) {
+  RMQ_TRY(appender_.SyncLog(ctx));
+  return PrepareRemoval(ctx);
 }
 
 // --- snapshots of queues ---

@@ -50,6 +50,11 @@ class Checkpointer {
   // To be called before queues lose something that their snapshot says they have. REQUIRES: the
   // lock is held.
   Result<void> ForgetQueueSnapshot(Context& ctx);
+  // To be called before whole queues are removed or begin anew (STORE-110). It needs no space.
+  // REQUIRES: the lock is held.
+  Result<void> PrepareRemoval(Context& ctx);
+  // The same if the reason for the removal is in the log, where a power cut must not take it.
+  Result<void> SyncLogAndPrepareRemoval(Context& ctx);
   // Brings what is synced of the log to the queues' files, which are not synced yet.
   Result<void> WriteQueuesBack(Context& ctx);
 
