@@ -57,16 +57,16 @@ Result<void> DiskUse::Measure(Context& ctx) {
   return {};
 }
 
-// A moving average, whose window grows from the start on.
+// Halving lets the past fade, so that the mean follows about the last window.
 void DiskUse::SampleGrowth(Tick now) {
-  const nanoseconds past = now - sampled_at_;
+  const auto past = std::chrono::duration_cast<milliseconds>(now - sampled_at_);
   if (past < seconds(1)) return;
-  const auto bytes =
-      static_cast<double>(std::max<int64_t>(positions_->written() - sampled_end_, 0));
-  using Seconds = std::chrono::duration<double>;
-  growth_span_ = std::max(std::min<nanoseconds>(growth_span_ + past, kGrowthWindow), past);
-  growth_per_second_ +=
-      ((bytes / Seconds(past).count()) - growth_per_second_) * (Seconds(past) / growth_span_);
+  if (growth_span_ > kGrowthWindow) {
+    growth_span_ /= 2;
+    grown_bytes_ /= 2;
+  }
+  growth_span_ += past;
+  grown_bytes_ += std::max<int64_t>(positions_->written() - sampled_end_, 0);
   sampled_at_ = now;
   sampled_end_ = positions_->written();
 }
@@ -222,10 +222,11 @@ std::string DiskUse::Trouble() const {
 SpaceReport DiskUse::Report() const {
   const SpaceState state = State();
   const SpacePlan plan = PlanSpace(state);
+  const int64_t bytes_per_second = grown_bytes_ * 1000 / std::max<int64_t>(growth_span_.count(), 1);
   return {.oldest_file = ExplainOldestFile(state, plan, pin_, options_.reserved),
           .advice = plan.is_short || plan.refuses() ? AdviseOnSpace(state, plan, pin_) : "",
           .time_until_short = TimeUntilShort(state, positions_->written() - log_->min_offset(),
-                                             growth_per_second_, options_.reserved)};
+                                             bytes_per_second, options_.reserved)};
 }
 
 }  // namespace rmq::store

@@ -125,8 +125,8 @@ class DiskUse {
   std::optional<Deletion> logged_;  // Set while the log says that messages are refused.
   Tick sampled_at_;
   CommitLogOffset sampled_end_;
-  double growth_per_second_ = 0;
-  nanoseconds growth_span_{0};  // over which that is the mean
+  int64_t grown_bytes_ = 0;
+  milliseconds growth_span_{0};  // in which the log has grown by them
 };
 
 }  // namespace rmq::store

@@ -171,17 +171,18 @@ int64_t SmallestDisk(int64_t file_size, const SpaceLimits& limits) {
 }
 
 std::optional<seconds> TimeUntilShort(const SpaceState& state, int64_t log_bytes,
-                                      double bytes_per_second, milliseconds retention_time) {
+                                      int64_t bytes_per_second, milliseconds retention_time) {
   const int limit = ShortPercent(state.limits);
   if (IsAbove(limit, ClaimedBytes(state), state.disk)) return seconds(0);
   const LogFigures& log = state.log;
   const int64_t spare = BytesAt(limit, state.disk.total_bytes) - state.disk.used_bytes;
   const int64_t room = spare - (spare % log.file_size) + log.tail_bytes - (log.file_size / 2);
   // The oldest file stays until its newest message has expired.
-  const double kept = (bytes_per_second * std::chrono::duration<double>(retention_time).count()) +
-                      static_cast<double>(log.file_size);
-  if (bytes_per_second < 1 || kept <= static_cast<double>(room + log_bytes)) return std::nullopt;
-  return seconds(static_cast<int64_t>(static_cast<double>(room) / bytes_per_second));
+  const int64_t kept_bytes = room + log_bytes - log.file_size;
+  if (bytes_per_second < 1 || kept_bytes / bytes_per_second >= retention_time / seconds(1)) {
+    return std::nullopt;
+  }
+  return seconds(room / bytes_per_second);
 }
 
 }  // namespace rmq::store

@@ -134,6 +134,6 @@ int64_t SmallestDisk(int64_t file_size, const SpaceLimits& limits);
 // SPACE-10: when the store will have to delete early or refuse, if the log goes on growing by
 // `bytes_per_second`. Empty: never, because files expire in time. `log_bytes` are those written.
 std::optional<seconds> TimeUntilShort(const SpaceState& state, int64_t log_bytes,
-                                      double bytes_per_second, milliseconds retention_time);
+                                      int64_t bytes_per_second, milliseconds retention_time);
 
 }  // namespace rmq::store

@@ -151,6 +151,7 @@ RC_GTEST_PROP(SpacePolicy, NoLimitAndNoOtherMemberRefusesADelivery, ()) {
   if (state.disk.total_bytes - state.disk.used_bytes >= 2 * file) RC_ASSERT(room == kUnlimitedRoom);
 }
 
+// SPACE-3.
 RC_GTEST_PROP(SpacePolicy, SendsLeaveAReserveEvenAtALeaderThatHandsOver, ()) {
   const SpaceState state = AnyState();
   const SpacePlan plan = PlanSpace(state);
