@@ -37,7 +37,11 @@ Result<int64_t> TopicRetention::Raise(Context& ctx, const std::string& topic,
   if (!floor.has_value()) {
     // RECOVER-2.
     const RecoveryEntry removal = RemovalOf(metadata_, wire::kPurgedTopicKind, topic);
-    if (removal.message_count > 0) record.push_back(metadata_.recoveries().Adding(removal));
+    const store::StoreStats stats = store_.Stats();
+    const bool is_storing = stats.pending_put_count > 0 || store_.BusyFor() > nanoseconds(0) ||
+                            stats.written_offset > stats.readable_offset;
+    if (removal.message_count > 0 || is_storing)
+      record.push_back(metadata_.recoveries().Adding(removal));
   }
   RMQ_TRY(MetadataLog::Await(
       ctx, metadata_.log().Begin(std::move(record),

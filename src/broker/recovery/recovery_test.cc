@@ -180,6 +180,20 @@ SIM_TEST(Recovery, AppendsThePurgedMessagesThatAGroupHadNotConsumed) {
   EXPECT_EQ(desk.Offset(), 4);
 }
 
+// RECOVER-2.
+SIM_TEST(Recovery, BringsBackTheOnlyMessageOfAPurgeIfThatWasStillBeingStored) {
+  RecoveryDesk desk(ctx, sim);
+  desk.Wait(seconds(5));
+  desk.broker.disk().StallFor(milliseconds(100));
+  std::optional<RemotingCommand> sent;
+  desk.client.AskAsync(desk.broker, SendRequest({.topic = "T", .body = "late"}), sent);
+  desk.Wait(milliseconds(10));
+  const std::string id = desk.Purge();
+  ASSERT_EQ(sent.value().code, 0);
+  desk.Recover({.id = id, .includes_consumed = true});
+  EXPECT_THAT(desk.Read(1), ElementsAre("late"));
+}
+
 // RECOVER-7.
 SIM_TEST(Recovery, FitsConsumedMessagesIntoATopicThatWasMadeAgainWithFewerQueues) {
   RecoveryDesk desk(ctx, sim);
