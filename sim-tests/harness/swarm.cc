@@ -139,6 +139,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   }
   if (twin != Twin::kNone) {
     phases.IgnoreTimestamps();
+    faults.AimAtNoMarks();
   } else {
     cluster.RotFiles();
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.

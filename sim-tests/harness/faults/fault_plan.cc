@@ -129,6 +129,10 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
   }
 }
 
+void FaultPlan::AimAtNoMarks() {
+  for (Event& event : events_) event.at_mark = 0;
+}
+
 // SWARM-39.
 void FaultPlan::DrawHabitsOfOperator() {
   sim::Draws& draws = sim_.draws();

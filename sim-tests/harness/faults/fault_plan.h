@@ -20,6 +20,9 @@ class FaultPlan {
   // Draws the number of faults (geometric, mean 9, with replicas 20) and their places in `storm`.
   FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm);
 
+  // TWIN-3: some marks are reached only with a wrong clock. REQUIRES: Run has not begun.
+  void AimAtNoMarks();
+
   // Carries them out, in time; returns at the end of the storm.
   void Run(Context& ctx);
 
