@@ -491,8 +491,7 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
                                                   .checksums_have_ends = ChecksumsEndAt(start),
                                                   .removed = &state_.queues->removed()});
   if (!loaded.has_value()) {
-    const ErrorCode code = loaded.error().code();
-    if (code != ErrorCode::kCorruption && code != ErrorCode::kIoError) {
+    if (!IsFileGone(loaded.error()) && loaded.error().code() != ErrorCode::kIoError) {
       return Fail(std::move(loaded).error());
     }
     RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.queues-not-loaded",

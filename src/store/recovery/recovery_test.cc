@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "runtime/gate.h"
 #include "sim/sim_test.h"
 #include "store/files/checkpoint.h"
 #include "store/index/index_service.h"
@@ -254,6 +255,26 @@ SIM_TEST(Recovery, RefusesALogWithAFileMissingInTheMiddle) {
   const auto opened = MessageStore::Open(ctx, sim.runtime(), SmallStore());
   ASSERT_FALSE(opened.has_value());
   EXPECT_THAT(opened.error().message(), HasSubstr("00000000000000004096: missing"));
+}
+
+// The file goes at each moment of the start in turn, so also between a listing and its open.
+SIM_TEST(Recovery, OpensAStoreThatLosesAQueueFileMeanwhile) {
+  FillStore(ctx, sim);
+  const sim::DiskImage image = sim.disk().Image();
+  const std::string file = FilesUnder(sim, "store/consumequeue/T/0/").at(1);
+  bool is_removed = true;
+  for (microseconds delay{0}; is_removed; delay += microseconds(2)) {
+    sim.disk().Restore(image);
+    is_removed = false;
+    runtime::Gate gate;
+    ctx.executor().Spawn(gate, "remove", [&](Context& own) {
+      is_removed = own.SleepFor(delay).has_value() && sim.disk().RemoveFile(file).has_value();
+    });
+    const auto opened = MessageStore::Open(ctx, sim.runtime(), SmallStore());
+    gate.Close(ctx);
+    ASSERT_TRUE(opened.has_value()) << delay.count() << ": " << opened.error().ToString();
+    EXPECT_TRUE((*opened)->Close(ctx).has_value());
+  }
 }
 
 // Each way to damage the checkpoint that Apache's broker would not cause.
