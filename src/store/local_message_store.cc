@@ -465,7 +465,7 @@ StoreStats LocalMessageStore::Stats() const {
   stats.unwritten_queue_count = state_.queues->unwritten_count();
   stats.damaged_range_count = state_.damage.ranges().size();
   stats.damaged_bytes = state_.damage.bytes();
-  stats.disk_full = state_.disk.Plan().refuses();
+  stats.disk_full = appender_.refuses_for_space();
   return stats;
 }
 

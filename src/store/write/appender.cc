@@ -362,7 +362,7 @@ bool Appender::LacksRoom(const PutRequest& request, const SpacePlan& plan) {
 
 // SPACE-3, SPACE-4. Returns the plan for the next batch. REQUIRES: a put waits.
 SpacePlan Appender::RefuseWhatHasNoRoom(Context& ctx) {
-  SpacePlan plan = state_.disk.Plan();
+  SpacePlan plan = room_.Plan();
   if (!LacksRoom(*NextWaiting(), plan)) return plan;
   const PutView& put = NextWaiting()->pending.puts().front();
   writing_since_ = ctx.Now();

@@ -49,6 +49,8 @@ class Appender {
   size_t pending_count() const { return waiting_count_; }
   size_t pending_bytes() const { return waiting_bytes_; }
 
+  [[nodiscard]] bool refuses_for_space() const { return room_.Plan().refuses(); }
+
   // As MessageStore::BusyFor.
   nanoseconds BusyFor() const;
 

@@ -9,6 +9,8 @@ namespace {
 
 // A leader whose write takes twice as long hands over (DLEDGER-18).
 constexpr seconds kLongestWaitForDeletion{1};
+// The figures of the disk are a second old or more in any case.
+constexpr milliseconds kPlanIsReused{50};
 
 }  // namespace
 
@@ -18,8 +20,18 @@ void LogRoom::LogHasGrown() {
   if (std::exchange(announced_, next) != next) WakeRetention();
 }
 
+const SpacePlan& LogRoom::Plan() const {
+  const Tick now = state_.executor.Now();
+  if (now < reuse_until_ && planned_end_ == state_.log->end_of_files()) return plan_;
+  plan_ = state_.disk.Plan();
+  planned_end_ = state_.log->end_of_files();
+  const bool is_ample = plan_.may_make_next_file && plan_.room_for_sends == kUnlimitedRoom;
+  reuse_until_ = is_ample ? now + kPlanIsReused : now;
+  return plan_;
+}
+
 SpacePlan LogRoom::Await(Context& ctx, Kind kind, int64_t bytes) {
-  SpacePlan plan = state_.disk.Plan();
+  SpacePlan plan = Plan();
   if (plan.*kind >= bytes) return plan;
   static_cast<void>(state_.disk.Measure(ctx));  // After a failure, the last figures decide.
   plan = state_.disk.Plan();

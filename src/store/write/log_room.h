@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/ids.h"
+#include "base/time.h"
 #include "runtime/context.h"
 #include "store/space/space_policy.h"
 #include "store/store_state.h"
@@ -24,6 +25,10 @@ class LogRoom {
   // To be called after each write.
   void LogHasGrown();
 
+  // The plan, for its rooms and its refusal. While the disk has room for a further file, the last
+  // plan is used again for a moment, because each send asks.
+  [[nodiscard]] const SpacePlan& Plan() const;
+
   // Returns the present plan. If that lacks room of this kind for `bytes`, it measures the disk
   // first, so that no write is refused for a reason that is gone. It waits for a second at most.
   SpacePlan Await(Context& ctx, Kind kind, int64_t bytes);
@@ -35,6 +40,9 @@ class LogRoom {
   // The begins of next files. Each is announced once, and waited for once.
   std::optional<CommitLogOffset> announced_;
   std::optional<CommitLogOffset> awaited_;
+  mutable SpacePlan plan_;
+  mutable Tick reuse_until_;
+  mutable CommitLogOffset planned_end_;  // of the files
 };
 
 }  // namespace rmq::store
