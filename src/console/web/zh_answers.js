@@ -464,10 +464,8 @@ export default {
   "Whether it serves": "是否在提供服务",
   "The version of Apache RocketMQ that it speaks": "所兼容的 Apache RocketMQ 版本",
   "It takes no messages before this time": "此时间之前不接收消息",
-  "When it will delete early or refuse messages, at the present rate; -1: never":
-    "按当前速率，多久之后将提前删除或拒绝消息；-1 表示不会",
-  "What keeps the oldest log file from being deleted": "最旧的日志文件为何尚未删除",
-  "What makes room on the disk": "如何腾出磁盘空间",
+  "Time until the disk is full; -1: never": "距磁盘写满的时间；-1：不会",
+  "How to free space": "如何释放空间",
   "Part of the log's disk that is in use": "日志所在磁盘的使用率",
   "Part of the queues' disk that is in use": "队列所在磁盘的使用率",
   "Size and free space of the log's disk": "日志所在磁盘的容量和可用空间",
