@@ -8,6 +8,7 @@ import time
 import rocketmq
 
 CHATS, PAUSE, POLL, LEASE = 5, 0.01, 5, 10
+SETTINGS_TIMEOUT = 5
 
 
 def say(line: str) -> None:
@@ -46,6 +47,19 @@ def consume(consumer: rocketmq.LiteSimpleConsumer) -> None:
             time.sleep(PAUSE)
 
 
+def subscribe(consumer: rocketmq.LitePushConsumer | rocketmq.LiteSimpleConsumer, name: str) -> None:
+    """`startup` may return before the client has taken the quota from the proxy's settings."""
+    deadline = time.monotonic() + SETTINGS_TIMEOUT
+    while True:
+        try:
+            consumer.subscribe_lite(name)
+            return
+        except Exception as error:
+            if "exceed quota: 0" not in str(error) or time.monotonic() > deadline:
+                raise
+            time.sleep(PAUSE)
+
+
 def main(endpoints: str, parent: str) -> None:
     configuration = rocketmq.ClientConfiguration(endpoints, rocketmq.Credentials())
     push = rocketmq.LitePushConsumer(configuration, "push", parent, Listener())
@@ -53,7 +67,7 @@ def main(endpoints: str, parent: str) -> None:
     for consumer in (push, simple):
         consumer.startup()
         for chat in range(CHATS - 1):
-            consumer.subscribe_lite(f"chat{chat}")
+            subscribe(consumer, f"chat{chat}")
     producer = rocketmq.Producer(configuration, (parent,))
     producer.startup()
     threading.Thread(target=consume, args=(simple,), daemon=True).start()
