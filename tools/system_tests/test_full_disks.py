@@ -3,6 +3,7 @@
 Each broker gets a tmpfs in a mount namespace of its own, so these cases run only when named.
 """
 
+import errno
 import os
 import subprocess
 import time
@@ -35,9 +36,18 @@ def give_disk(member: Member, mib: int) -> None:
 def fill_disk(member: Member, leaving: int = 0) -> Path:
     """Returns the file that takes the space."""
     filler = Path(f"/proc/{member.process.pid}/root{member.store}/filler")
-    with filler.open("wb") as file:
-        space = os.statvfs(filler)
-        os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_bsize - leaving)
+
+    def allocate() -> bool:
+        with filler.open("wb") as file:
+            space = os.statvfs(filler)
+            try:
+                os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_bsize - leaving)
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise
+                return False  # The broker has taken some of the space meanwhile.
+        return True
+    wait_for("the filler", allocate)
     return filler
 
 
