@@ -64,6 +64,16 @@ class Server:
     def start(self) -> None:
         self.process = launch(self.program, self.config)
 
+    def give_disk(self, mib: int) -> None:
+        """Each start mounts an empty tmpfs as the store, in a namespace of its own."""
+        self.store.mkdir()
+        script = self.directory / "on-a-small-disk"
+        script.write_text("#!/usr/bin/env -S unshare --map-root-user --mount sh\n"
+                          f"mount -t tmpfs -o size={mib}m small '{self.store}' &&\n"
+                          f"exec '{self.program}' \"$@\"\n")
+        script.chmod(0o755)
+        self.program = script
+
     def kill(self) -> None:
         if self.process:
             self.process.kill()

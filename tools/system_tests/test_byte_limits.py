@@ -85,14 +85,7 @@ def usage(group: Group, master: Member) -> dict[str, int]:
 
 @pytest.mark.seconds(15)
 def test_second_user_loses_nothing(group: Group) -> None:
-    small = group.members[0]
-    small.store.mkdir()
-    script = small.directory / "on-a-small-disk"
-    script.write_text("#!/usr/bin/env -S unshare --map-root-user --mount sh\n"
-                      f"mount -t tmpfs -o size={DISK_MIB}m small '{small.store}' &&\n"
-                      f"exec '{small.program}' \"$@\"\n")
-    script.chmod(0o755)
-    small.program = script
+    group.members[0].give_disk(DISK_MIB)
     master = await_master(group, [group.start_as(0, "ASYNC_MASTER", KEYS)])
     set_up(group)
     send_order(master, "unread", {})

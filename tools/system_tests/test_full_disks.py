@@ -23,16 +23,6 @@ WATCHFUL = {**SMALL_FILES, "cleanResourceInterval": 1000}
 KEEPING = {**WATCHFUL, "cleanFileForciblyEnable": "false"}
 
 
-def give_disk(member: Member, mib: int) -> None:
-    member.store.mkdir()
-    script = member.directory / "on-a-small-disk"
-    script.write_text("#!/usr/bin/env -S unshare --map-root-user --mount sh\n"
-                      f"mount -t tmpfs -o size={mib}m small '{member.store}' &&\n"
-                      f"exec '{member.program}' \"$@\"\n")
-    script.chmod(0o755)
-    member.program = script
-
-
 def fill_disk(member: Member, leaving: int = 0) -> Path:
     """Returns the file that takes the space."""
     filler = Path(f"/proc/{member.process.pid}/root{member.store}/filler")
@@ -55,7 +45,7 @@ def start(group: Group, mode: str, mib: int, keys: dict) -> tuple[Member, list[M
     """Returns the master and all members."""
     members = group.members[:{"alone": 1, "slave": 2, "controller": 2, "dledger": 3}[mode]]
     for member in members:
-        give_disk(member, mib)
+        member.give_disk(mib)
     if mode == "dledger":
         group.start_dledger(keys)
     elif mode == "controller":
@@ -85,7 +75,7 @@ def ha_status(binaries: Path, member: Member) -> subprocess.CompletedProcess[str
 
 
 def test_a_disk_of_two_files_is_refused_with_the_setting_that_helps(group: Group) -> None:
-    give_disk(group.members[0], 2 * FILE_MIB)
+    group.members[0].give_disk(2 * FILE_MIB)
     broker = group.start_as(0, "ASYNC_MASTER", SMALL_FILES)
     assert broker.process.wait(30) != 0
     assert "mappedFileSizeCommitLog=1048576" in broker.output()
@@ -150,7 +140,7 @@ def test_a_full_slave_forwards_and_returns_when_its_master_deletes(group: Group,
 
 def test_full_disk_of_the_leader_loses_nothing(group: Group, binaries: Path) -> None:
     small = group.members[0]
-    give_disk(small, 512)
+    small.give_disk(512)
     group.start_dledger({**SMALL_FILES, "preferredLeaderId": small.name})
     wait_for("the preferred leader", lambda: small.leads(replicas=2))
     group.master(replicas=2)
