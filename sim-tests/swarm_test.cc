@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "harness/checkers/invariants.h"
 #include "harness/faults/added_faults.h"
 #include "harness/faults/log_watch.h"
 #include "harness/swarm.h"
@@ -19,8 +20,8 @@ namespace {
 SwarmReport ExpectClean(uint64_t seed) {
   SwarmReport report = RunSwarmSeed({.seed = seed});
   for (const Violation& violation : report.violations) {
-    ADD_FAILURE() << "seed " << seed << ": " << violation.checker << ": " << violation.text
-                  << "\nreplay: rmq-sim run --seed " << seed;
+    ADD_FAILURE() << "seed " << seed << ": " << CheckerInWords(violation.checker) << ": "
+                  << violation.text << "\nreplay: rmq-sim run --seed " << seed;
   }
   return report;
 }
