@@ -49,7 +49,7 @@ uint64_t NumberOfDraw(uint8_t byte) {
 
 [[noreturn]] void Leave(const Violation& violation, RunRecord record) {
   record.causes = {CauseOf(violation)};
-  const std::string path = std::filesystem::temp_directory_path() / "swarm_fuzz.run";
+  const std::string path = std::filesystem::temp_directory_path() / "swarm_fuzz.script";
   (void)WriteWhole(path, record.ToScript());
   fuzz::Violation(
       fmt::format("{}: {}\nreplay: rmq-sim replay {}", violation.checker, violation.text, path));

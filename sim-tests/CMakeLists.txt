@@ -107,12 +107,14 @@ set_target_properties(rmq_run_record_format PROPERTIES UNITY_BUILD OFF)
 protobuf_generate(TARGET rmq_run_record_format)
 target_include_directories(rmq_run_record_format SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(rmq_run_record_format PUBLIC protobuf::libprotobuf-lite)
-add_library(rmq_replay STATIC replay/commands.cc replay/no_return.cc replay/run_record.cc replay/shrink.cc replay/trial.cc
-  replay/twin.cc)
+add_library(rmq_replay STATIC replay/commands.cc replay/no_return.cc replay/outcome.cc
+  replay/run_record.cc replay/shrink.cc replay/trial.cc replay/twin.cc)
 add_library(rmq::replay ALIAS rmq_replay)
 target_link_libraries(rmq_replay PUBLIC rmq::harness PRIVATE rmq::explain rmq::real rmq_recorder rmq_run_record_format)
 
-rmq_test(NAME replay_test SRCS replay/replay_test.cc replay/twin_test.cc DEPS rmq::replay)
+rmq_test(NAME replay_test SRCS replay/outcome_test.cc replay/replay_test.cc replay/twin_test.cc
+  DEPS rmq::replay)
+target_compile_definitions(replay_test PRIVATE RMQ_SOURCES="${PROJECT_SOURCE_DIR}")
 rmq_test(NAME corpus_test SRCS replay/corpus_test.cc DEPS rmq::replay)
 target_compile_definitions(corpus_test PRIVATE RMQ_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/corpus")
 
@@ -124,7 +126,7 @@ rmq_test(NAME explore_test SRCS explore/excuse_tally_test.cc explore/explorer_te
   explore/mark_counts_test.cc DEPS rmq::explore)
 
 # A simulated cluster for real clients.
-add_library(rmq_serve STATIC arguments.cc serve/broker_tap.cc serve/control_api.cc serve/gateway.cc
+add_library(rmq_serve STATIC arguments.cc help.cc serve/broker_tap.cc serve/control_api.cc serve/gateway.cc
   serve/live_clients.cc serve/message_ledger.cc serve/message_report.cc serve/ports.cc
   serve/recorded_commands.cc serve/recording_file.cc serve/request_watch.cc serve/serve_command.cc
   serve/served_faults.cc serve/served_report.cc serve/served_run.cc serve/user_command.cc)

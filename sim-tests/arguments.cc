@@ -1,7 +1,9 @@
 #include "arguments.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstdio>
@@ -13,10 +15,16 @@ namespace {
 
 constexpr const char* kCommand = "";  // the name of "--"
 
+std::string PresentName(std::string_view name) {
+  if (name == "record" || name == "records") return "save";
+  return std::string(name == "max-recording" ? "max-file" : name);
+}
+
 }  // namespace
 
-std::optional<Arguments> Arguments::Parse(int argc, char** argv) {
+Result<Arguments> Arguments::Parse(int argc, char** argv) {
   Arguments arguments;
+  if (argc > 1) arguments.command_ = argv[1];
   const bool has_file = argc > 2 && argv[2][0] != '-';
   if (has_file) arguments.values_[kFile] = {argv[2]};
   for (int i = has_file ? 3 : 2; i < argc; ++i) {
@@ -25,15 +33,22 @@ std::optional<Arguments> Arguments::Parse(int argc, char** argv) {
       arguments.values_[kCommand].assign(argv + i + 1, argv + argc);
       break;
     }
-    if (!name.starts_with("--")) return std::nullopt;
+    if (!name.starts_with("--")) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("unexpected argument {:?}: options begin with --, and a file comes "
+                              "before them",
+                              name));
+    }
     const bool has_value = i + 1 < argc && !std::string_view(argv[i + 1]).starts_with("--");
-    arguments.values_[std::string(name.substr(2))].emplace_back(has_value ? argv[++i] : "");
+    const std::string present = PresentName(name.substr(2));
+    arguments.typed_names_[present] = name;
+    arguments.values_[present].emplace_back(has_value ? argv[++i] : "");
   }
   return arguments;
 }
 
 std::vector<std::string> Arguments::TakeAll(const std::string& name) {
-  const auto found = values_.extract(name);
+  const auto found = values_.extract(PresentName(name));
   return found.empty() ? std::vector<std::string>() : std::move(found.mapped());
 }
 
@@ -41,6 +56,20 @@ std::optional<std::string> Arguments::Take(const std::string& name) {
   const std::vector<std::string> all = TakeAll(name);
   if (all.empty()) return std::nullopt;
   return all.back();
+}
+
+std::optional<std::string> Arguments::TakePath(const std::string& name) {
+  std::optional<std::string> path = Take(name);
+  if (path == "") Refuse(name, "needs a path");
+  return path;
+}
+
+std::optional<std::string> Arguments::TakeChoice(const std::string& name,
+                                                 const std::vector<std::string_view>& choices) {
+  std::optional<std::string> value = Take(name);
+  if (!value.has_value() || std::ranges::count(choices, *value) > 0) return value;
+  RefuseValue(name, *value, fmt::format("one of {}", fmt::join(choices, ", ")));
+  return std::nullopt;
 }
 
 std::optional<std::vector<std::string>> Arguments::TakeCommand() {
@@ -53,25 +82,44 @@ uint64_t Arguments::TakeNumber(const std::string& name, uint64_t otherwise) {
   if (!text.has_value()) return otherwise;
   uint64_t number = 0;
   const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  if (error != std::errc{} || end != text->data() + text->size()) Refuse(name, *text);
+  if (error != std::errc{} || end != text->data() + text->size()) {
+    RefuseValue(name, *text, "a whole number, 0 or more");
+  }
   return number;
 }
 
 nanoseconds Arguments::TakeSeconds(const std::string& name, std::string_view otherwise) {
   const std::string text = Take(name).value_or(std::string(otherwise));
   const auto duration = ParseSeconds(text, seconds(1'000'000));
-  if (!duration.has_value()) Refuse(name, text.empty() ? "needs seconds" : text);
+  if (!duration.has_value()) RefuseValue(name, text, "seconds, from 0 to 1000000");
   return duration.value_or(nanoseconds(0));
 }
 
 void Arguments::Refuse(const std::string& name, std::string_view value) {
-  if (wrong_.empty()) wrong_ = fmt::format("--{} {}", name, value);
+  if (wrong_.empty()) wrong_ = fmt::format("{} {}", AsTyped(name), value);
+}
+
+void Arguments::RefuseValue(const std::string& name, std::string_view value,
+                            std::string_view expected) {
+  Refuse(name, value.empty() ? fmt::format("needs {}", expected)
+                             : fmt::format("{}: expected {}", value, expected));
+}
+
+void Arguments::Complain(std::string_view what) {
+  if (complaint_.empty()) complaint_ = what;
 }
 
 std::string Arguments::wrong() const {
-  if (!wrong_.empty() || values_.empty()) return wrong_;
+  if (!wrong_.empty()) return wrong_;
+  if (values_.empty()) return complaint_;
   const auto& [name, values] = *values_.begin();
-  return name == kFile ? values.front() : "--" + name;
+  if (name == kFile) return fmt::format("unexpected argument {:?}", values.front());
+  return "unknown option " + AsTyped(name);
+}
+
+std::string Arguments::AsTyped(const std::string& name) const {
+  const auto typed = typed_names_.find(PresentName(name));
+  return typed == typed_names_.end() ? "--" + name : typed->second;
 }
 
 std::optional<nanoseconds> ParseSeconds(std::string_view text, nanoseconds most) {
@@ -90,11 +138,10 @@ void StderrSink::Write(Tick at, std::string_view process, runtime::LogLevel leve
 }
 
 void TakeLog(Arguments& arguments, sim::LogSink& sink, SwarmOptions& options) {
-  const auto log = arguments.Take("log");
-  if (!log.has_value()) return;
-  if (*log != "info" && *log != "debug") arguments.Refuse("log", *log);
+  const auto level = arguments.TakeChoice("log", {"info", "debug"});
+  if (!level.has_value()) return;
   options.log_sink = &sink;
-  if (*log == "debug") options.log_level = runtime::LogLevel::kDebug;
+  if (*level == "debug") options.log_level = runtime::LogLevel::kDebug;
 }
 
 }  // namespace rmq::simtest

@@ -19,6 +19,7 @@
 #include "explore/excuse_tally.h"
 #include "explore/mark_counts.h"
 #include "replay/commands.h"
+#include "replay/outcome.h"
 #include "replay/run_record.h"
 
 namespace rmq::simtest {
@@ -46,8 +47,11 @@ void RunSeed(int pipe, const HuntOptions& hunt, uint64_t seed) {
   Tell(pipe, {.seed = seed});
   const int64_t began = CpuMicroseconds();
   const SwarmReport report = hunt.world({.seed = seed, .policy = hunt.policy});
-  PrintViolations(report);
-  if (!report.ok() && hunt.can_shrink) PrintShrinkCommand(seed);
+  if (!report.ok()) {
+    fmt::print("seed {}: {}\n{}", seed, VerdictInWords(report),
+               DescribeViolations(report.violations));
+    if (hunt.can_shrink) PrintShrinkCommand(seed);
+  }
   std::fflush(stdout);
   Line line{.seed = seed,
             .done = true,
@@ -208,8 +212,8 @@ class Hunter {
   void FoundBy(uint64_t seed, const std::string& cause) {
     if (red_++ == 0) first_red_ = seed;
     seeds_by_cause_[cause].push_back(seed);
-    if (!options_.records.empty()) {
-      RecordSeed(seed, fmt::format("{}/seed-{}.run", options_.records, seed));
+    if (!options_.scripts.empty()) {
+      SaveSeed(seed, fmt::format("{}/seed-{}.script", options_.scripts, seed));
     }
   }
 
@@ -240,15 +244,16 @@ class Hunter {
     const double cpu = static_cast<double>(std::max<int64_t>(cpu_us_, 1)) / 1e6;
     fmt::print("{} seeds from {}: {} with a violation, {} without acked messages or faults\n",
                finished_, options_.first, red_, idle_);
-    fmt::print(
-        "acked {} faults {} events {}; per CPU second: {:.0f} events, {:.0f} acked; {:.0f} seeds "
-        "per hour and core; peak memory {} MB\n",
-        acked_, faults_, events_, static_cast<double>(events_) / cpu,
-        static_cast<double>(acked_) / cpu, static_cast<double>(finished_) * 3600 / cpu,
-        usage.ru_maxrss / 1024);
+    fmt::print("in all: {} acknowledged messages, {} faults, {} events\n", acked_, faults_,
+               events_);
+    fmt::print("per CPU second: {:.0f} events, {:.0f} acknowledged messages\n",
+               static_cast<double>(events_) / cpu, static_cast<double>(acked_) / cpu);
+    fmt::print("{:.0f} seeds per hour and core; peak memory {} MB\n",
+               static_cast<double>(finished_) * 3600 / cpu, usage.ru_maxrss / 1024);
     fmt::print("{}", excuses_.ToString());
     for (const auto& [cause, seeds] : seeds_by_cause_) {
-      fmt::print("{} seeds, the first is {}: {}\n", seeds.size(), std::ranges::min(seeds), cause);
+      fmt::print("{} seeds, the first is {}: {}\n", seeds.size(), std::ranges::min(seeds),
+                 CauseInWords(cause));
     }
     if (red_ > 0) fmt::print("found by seed {}\n", first_red_);
     if (TooManyIdle()) fmt::print("FAILED: too many seeds without acked messages or faults\n");
@@ -296,12 +301,6 @@ class Hunter {
 };
 
 }  // namespace
-
-void PrintViolations(const SwarmReport& report) {
-  for (const Violation& violation : report.violations) {
-    fmt::print("seed {}: {}: {}\n", report.seed, violation.checker, violation.text);
-  }
-}
 
 void PrintShrinkCommand(uint64_t seed) {
   fmt::print("next: {} shrink --seed {}\n", program_invocation_name, seed);

@@ -14,7 +14,6 @@
 
 namespace rmq::simtest {
 
-void PrintViolations(const SwarmReport& report);
 void PrintShrinkCommand(uint64_t seed);
 
 struct HuntOptions {
@@ -28,13 +27,13 @@ struct HuntOptions {
   int jobs = 2;
   std::optional<sim::PolicyKind> policy;  // none: each seed draws one
   bool stop_at_first = false;             // finding
-  std::string records;                    // a directory for a record of each red seed; empty: none
+  std::string scripts;                    // a directory for a script of each red seed; empty: none
   bool marks = false;                     // prints how many seeds have reached each
 };
 
-// Prints a line for each violation, with the command that replays it, how far it is now and then,
-// and the sums: of the work, of the marks, and of the red seeds by their causes (REPLAY-4). True if
-// every seed ran, without a violation, and each had acknowledged messages and faults.
+// Prints the violations of each red seed, with the command that shrinks it, how far it is now and
+// then, and the sums: of the work, of the marks, and of the red seeds by their causes (REPLAY-4).
+// True if every seed ran, without a violation, and each had acknowledged messages and faults.
 bool Hunt(const HuntOptions& options, Results& results);
 
 }  // namespace rmq::simtest

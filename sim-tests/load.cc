@@ -12,6 +12,7 @@
 #include "harness/phases.h"
 #include "harness/swarm.h"
 #include "harness/workloads/workload.h"
+#include "replay/outcome.h"
 
 namespace rmq::simtest {
 namespace {
@@ -60,9 +61,7 @@ void Print(const Shape& shape, const Oracle& oracle, const sim::RunReport& run, 
       shape.name, simulated, cpu, simulated / cpu, run.steps, static_cast<double>(run.steps) / cpu,
       oracle.acked(), static_cast<double>(oracle.acked()) / cpu, oracle.delivered(),
       usage.ru_maxrss / 1024);
-  for (const Violation& violation : oracle.violations()) {
-    fmt::print("{}: {}\n", violation.checker, violation.text);
-  }
+  fmt::print("{}", DescribeViolations(oracle.violations()));
   results.Put("load", shape.name);
   results.Put("simulatedSeconds", simulated);
   results.Put("cpuSeconds", cpu);

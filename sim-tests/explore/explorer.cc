@@ -25,7 +25,8 @@ constexpr uint64_t kSeedsToLearn = 100;  // what is rare
 // Copies that go on from one place, and from all places behind one seed.
 constexpr uint64_t kMostAtOnce = 128;
 constexpr uint64_t kMostOfASeed = 2000;
-constexpr uint64_t kMostRecords = 100;
+constexpr uint64_t kMostScripts = 100;
+constexpr size_t kLongestCause = 400;
 
 // A cell is all runs that have come by the same rare marks. Two that share a counter do no harm.
 constexpr size_t kCells = size_t{1} << 20;
@@ -43,6 +44,8 @@ class Explorer final : public MarkWatcher {
     std::atomic<uint64_t> branches;
     std::atomic<uint64_t> failed;
     std::array<std::atomic<uint32_t>, kCells> runs_in_cell;
+    // The cause of each saved failure, ended by a 0.
+    std::array<std::array<char, kLongestCause + 1>, kMostScripts> causes;
   };
 
   void RunSeeds(uint64_t job);
@@ -107,10 +110,9 @@ Explored Explorer::Run() {
                     .by_seeds = by_seeds_.Counts(),
                     .by_all = by_all_.Counts(),
                     .files_by_cause = {}};
-  for (uint64_t failure = 1; failure <= std::min(explored.failed, kMostRecords); ++failure) {
-    const Result<RunRecord> record = RunRecord::Load(FileOf(failure));
-    if (!record.has_value() || !record->violation.has_value()) continue;
-    explored.files_by_cause[CauseOf(*record->violation)].push_back(FileOf(failure));
+  for (uint64_t failure = 1; failure <= std::min(explored.failed, kMostScripts); ++failure) {
+    const std::string cause = shared_->causes.at(failure - 1).data();
+    if (!cause.empty()) explored.files_by_cause[cause].push_back(FileOf(failure));
   }
   return explored;
 }
@@ -187,15 +189,20 @@ bool Explorer::GoesOnAsCopy(uint64_t number) {
 // --- what fails ---
 
 std::string Explorer::FileOf(uint64_t failure) const {
-  return fmt::format("{}/failure-{}.run", options_.records, failure);
+  return fmt::format("{}/failure-{}.script", options_.scripts, failure);
 }
 
 void Explorer::Save(RunRecord record) {
   const uint64_t failure = ++shared_->failed;
-  if (failure > kMostRecords) return;
+  if (failure > kMostScripts) return;
   record.build = BuildId();
   const Result<void> saved = record.Save(FileOf(failure));
-  if (!saved.has_value()) fmt::print(stderr, "{}\n", saved.error().message());
+  if (!saved.has_value()) {
+    fmt::print(stderr, "{}\n", saved.error().message());
+  } else if (record.violation.has_value()) {
+    auto& cause = shared_->causes.at(failure - 1);
+    CauseOf(*record.violation).copy(cause.data(), kLongestCause);
+  }
 }
 
 void Explorer::EndBranch(const SwarmReport& report) {
@@ -208,7 +215,7 @@ void Explorer::EndBranch(const SwarmReport& report) {
   ::_exit(0);
 }
 
-// What it calls is not safe in general; the worst that can happen is a death without a record.
+// What it calls is not safe in general; the worst that can happen is a death without a script.
 void Explorer::SaveLastWords(int signal) {
   const Violation death{"crash", fmt::format("signal {}", signal)};
   g_explorer->Save({.violation = death, .causes = {CauseOf(death)}, .draws = *g_explorer->draws_});
@@ -231,8 +238,8 @@ void Print(const Explored& explored) {
     fmt::print("{:>8}  {}: by branches alone\n", mark.runs, mark.name);
   }
   for (const auto& [cause, files] : explored.files_by_cause) {
-    fmt::print("{} runs: {}\nnext: {} shrink {}\n", files.size(), cause, program_invocation_name,
-               files.front());
+    fmt::print("{} runs: {}\nnext: {} shrink {}\n", files.size(), CauseInWords(cause),
+               program_invocation_name, files.front());
   }
   fmt::print("{} seeds and {} branches, {} failed; {} marks reached, {} of them by seeds\n",
              explored.seeds, explored.branches, explored.failed,

@@ -19,7 +19,7 @@ struct ExploreOptions {
   int minutes = 0;         // the same; 0: no limit
   int jobs = 2;
   bool stop_at_first = false;  // failure
-  std::string records;         // a directory for what fails, at most 100 runs
+  std::string scripts;         // a directory for what fails, at most 100 runs
 };
 
 struct Explored {
@@ -28,7 +28,7 @@ struct Explored {
   uint64_t failed = 0;  // runs
   std::vector<MarkCounts::Count> by_seeds;
   std::vector<MarkCounts::Count> by_all;                           // by seeds and branches
-  std::map<std::string, std::vector<std::string>> files_by_cause;  // records (CauseOf)
+  std::map<std::string, std::vector<std::string>> files_by_cause;  // scripts, by CauseOf
 };
 
 Explored Explore(const World& world, const ExploreOptions& options);

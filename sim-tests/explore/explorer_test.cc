@@ -43,17 +43,17 @@ SwarmReport RunUnlucky(const SwarmOptions& options) {
 
 // EXPLORE-1, EXPLORE-2.
 TEST(Explore, FindsWhatOneSeedInAMillionShowsWithin20000Runs) {
-  const std::string records = testing::TempDir() + "explore";
-  std::filesystem::create_directories(records);
+  const std::string scripts = testing::TempDir() + "explore";
+  std::filesystem::create_directories(scripts);
   const Explored explored =
-      Explore(RunUnlucky, {.runs = 20'000, .jobs = 1, .stop_at_first = true, .records = records});
+      Explore(RunUnlucky, {.runs = 20'000, .jobs = 1, .stop_at_first = true, .scripts = scripts});
   RecordProperty("seeds", static_cast<int>(explored.seeds));
   RecordProperty("branches", static_cast<int>(explored.branches));
   ASSERT_THAT(explored.files_by_cause,
               testing::ElementsAre(testing::Pair("I1 a message is lost", testing::SizeIs(1))))
       << explored.seeds << " seeds, " << explored.branches << " branches";
 
-  // Its record is a run like any other.
+  // Its script is a run like any other.
   const Result<RunRecord> record = RunRecord::Load(explored.files_by_cause.begin()->second.front());
   ASSERT_TRUE(record.has_value()) << record.error().message();
   const SwarmReport replayed = RunUnlucky({.seed = record->draws.seed, .replay = &record->draws});
@@ -77,9 +77,9 @@ SwarmReport RunBroken(const SwarmOptions& options) {
 
 // EXPLORE-3, EXPLORE-4.
 TEST(Explore, SplitsNoRunThatHasFailed) {
-  const std::string records = testing::TempDir() + "explore";
-  std::filesystem::create_directories(records);
-  const Explored explored = Explore(RunBroken, {.runs = 300, .jobs = 1, .records = records});
+  const std::string scripts = testing::TempDir() + "explore";
+  std::filesystem::create_directories(scripts);
+  const Explored explored = Explore(RunBroken, {.runs = 300, .jobs = 1, .scripts = scripts});
   EXPECT_EQ(explored.seeds, 300U);
   EXPECT_EQ(explored.branches, 0U);
   EXPECT_EQ(explored.failed, 300U);

@@ -17,7 +17,9 @@
 #include "base/text.h"
 #include "explain/recorder.h"
 #include "explain/timeline_files.h"
+#include "harness/checkers/invariants.h"
 #include "replay/no_return.h"
+#include "replay/outcome.h"
 #include "replay/trial.h"
 
 namespace rmq::simtest {
@@ -45,9 +47,13 @@ class Story final : public sim::LogSink {
     if (ended_) return;
     ended_ = area == "oracle";
     const bool always = ended_ || (area == "swarm" && level >= runtime::LogLevel::kInfo);
+    // The oracle begins its line with the id of the invariant.
+    const size_t id_size = ended_ ? std::min(line.find(':'), line.size()) : 0;
+    const std::string text =
+        (ended_ ? CheckerInWords(line.substr(0, id_size)) : "").append(line.substr(id_size));
     lines_.push_back(
-        {always, std::string(line),
-         fmt::format("{:>10.3f} s  {}: {}\n", static_cast<double>(at.ns) / 1e9, process, line)});
+        {always, text,
+         fmt::format("{:>10.3f} s  {}: {}\n", static_cast<double>(at.ns) / 1e9, process, text)});
   }
   void Print() const {
     const std::vector<std::string> told = Told();
@@ -110,17 +116,6 @@ void PrintDeviations(const sim::DrawRecord& draws) {
   }
 }
 
-// REPLAY-13. `remark` follows the verdict.
-void PrintOutcome(const SwarmReport& report, std::string_view remark = "") {
-  fmt::print("{}{}\n", report.Verdict(), remark);
-  std::set<std::string> told;  // The first of each cause.
-  for (const Violation& violation : report.violations) {
-    if (!told.insert(CauseOf(violation)).second) continue;
-    fmt::print("{}: {}\n", violation.checker, violation.text);
-  }
-  fmt::print("{}\n", report.Summary());
-}
-
 void CompareHashes(const RunRecord& record, const SwarmReport& report) {
   if (!record.hash.has_value()) return;
   if (*record.hash == report.run.hash) {
@@ -174,7 +169,9 @@ std::string ComparedWith(const RunRecord& record, const SwarmReport& report) {
   if (record.causes.empty()) return "";
   if (FailsAgain(record, report)) return " (it still fails)";
   if (report.ok()) return " (it does not fail any more)";
-  return fmt::format(" (the recorded failure was another one: {})", fmt::join(record.causes, "; "));
+  std::vector<std::string> causes;
+  for (const std::string& cause : record.causes) causes.push_back(CauseInWords(cause));
+  return fmt::format(" (the script's failure was another one: {})", fmt::join(causes, "; "));
 }
 
 // A run as Explain and WriteRecording show it.
@@ -206,7 +203,7 @@ Shown RunToShow(const std::optional<RunRecord>& record, uint64_t seed) {
   }
   shown.facts = {
       .title = shown.run.recording.title,
-      .summary = fmt::format("{}; {}", report.Verdict(), report.Summary()),
+      .summary = fmt::format("{}; {}", VerdictInWords(report), report.Summary()),
       .has_replicas = shown.record.draws.site_names.contains(StableHash("cluster: replicas"))};
   return shown;
 }
@@ -259,7 +256,7 @@ int ReplayAndTell(const std::string& path, SwarmOptions options, Story& story, R
   options.seed = record->draws.seed;
   options.replay = &record->draws;
   const SwarmReport report = RunSwarmSeed(options);
-  PrintOutcome(report, ComparedWith(*record, report));
+  fmt::print("{}", DescribeOutcome(report, ComparedWith(*record, report)));
   if (!is_logged) CompareHashes(*record, report);
   story.Print();
   PrintDeviations(record->draws);
@@ -274,11 +271,11 @@ int PrintRefusal(std::string_view why) {
   return 2;
 }
 
-bool RecordSeed(uint64_t seed, const std::string& path) {
+bool SaveSeed(uint64_t seed, const std::string& path) {
   const RunRecord record = RunTrials(RunSwarmSeed, {{.seed = seed}}).front();
   const Result<void> saved = record.Save(path);
   if (!saved.has_value()) return PrintRefusal(saved.error().message()) == 0;
-  fmt::print("recorded in {}\n", path);
+  fmt::print("saved the script {}\n", path);
   return true;
 }
 
@@ -293,9 +290,10 @@ int Explain(const std::string& path, const std::string& page, const std::string&
   Shown shown = RunToShow(*record, 0);
   const SwarmReport& report = shown.run.report;
   Timeline& timeline = shown.run.timeline;
-  PrintOutcome(report);
+  fmt::print("{}", DescribeOutcome(report));
   if (!record->causes.empty() && !FailsAgain(*record, report)) {
-    fmt::print(stderr, "rmq-sim: the run does not fail as recorded any more; no page is written\n");
+    fmt::print(stderr,
+               "rmq-sim: the run does not fail as its script says any more; no page is written\n");
     return 2;
   }
   TellPointOfNoReturn(shown.record, report.run.events, shown.times, timeline);
@@ -328,7 +326,7 @@ int WriteRecording(const RecordingOptions& options) {
   }
   Shown shown = RunToShow(record, options.seed);
   auto& [report, recording, timeline, has_brokers] = shown.run;
-  PrintOutcome(report);
+  fmt::print("{}", DescribeOutcome(report));
   const std::string wrong = !has_brokers               ? "no broker of this run can be looked into"
                             : options.fork.has_value() ? WhyNotForked(timeline, options)
                                                        : "";

@@ -1,4 +1,4 @@
-// What rmq-sim does with records of runs: spec/sim/replay.md.
+// What rmq-sim does with scripts: spec/sim/replay.md.
 #pragma once
 
 #include <string>
@@ -14,8 +14,8 @@ namespace rmq::simtest {
 // Says on stderr why a command or a file is wrong, and returns the exit code for that.
 int PrintRefusal(std::string_view why);
 
-// Runs a seed once more, in a process of its own, and writes it down. False: it can't be written.
-bool RecordSeed(uint64_t seed, const std::string& path);
+// Runs a seed once more, in a process of its own, and saves its script. False: it can't be written.
+bool SaveSeed(uint64_t seed, const std::string& path);
 
 // These print what they do and return an exit code: 0 clean, 1 the failure is there, 2 no such
 // file.
@@ -27,14 +27,14 @@ int WritePages(const Timeline& timeline, const RunFacts& facts, const std::strin
                const std::string& perfetto);
 
 struct RecordingOptions {
-  std::optional<std::string> path;  // of a record; none: the run of `seed`
+  std::optional<std::string> path;  // of a script; none: the run of `seed`
   uint64_t seed = 1;
   std::string out;
   std::optional<AddedFault> fork;
   std::string forked_broker;  // the name of fork->broker
   int odds = 0;               // of a run that fails: how often it goes on from each of some moments
 };
-// Writes a recording for the Console. That of a record ends with its failure, unless it is forked.
+// Writes a recording for the Console. That of a script ends with its failure, unless it is forked.
 int WriteRecording(const RecordingOptions& options);
 
 int ShrinkRecord(const std::string& path, const std::string& out, const ShrinkOptions& options,

@@ -1,4 +1,4 @@
-// Records, their replay and how they shrink: spec/sim/replay.md.
+// Scripts, their replay and how they shrink: spec/sim/replay.md.
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "console/recording.h"
 #include "harness/occasions.h"
 #include "replay/no_return.h"
 #include "replay/shrink.h"
@@ -221,23 +222,88 @@ TEST(Script, OfASeedReplaysToTheHashOfThatSeed) {
 
 // REPLAY-14.
 TEST(Script, IsReadAsWindowsSavesIt) {
-  const std::string path = fmt::format("{}/windows-{}.run", testing::TempDir(), ::getpid());
+  const std::string path = fmt::format("{}/windows-{}.script", testing::TempDir(), ::getpid());
   WriteWhole(path, "\xef\xbb\xbfseed 5\r\n\r\nfails by I1\r\nsend 0/2: happens = 1 \r\n").value();
   const Result<RunRecord> read = RunRecord::Load(path);
   std::filesystem::remove(path);
   ASSERT_TRUE(read.has_value()) << read.error().message();
-  EXPECT_EQ(read->ToScript(), "seed 5\nfails by I1\nsend 0/2: happens = 1\n");
+  EXPECT_EQ(read->ToScript(), "seed 5\nfails by durability\nsend 0/2: happens = 1\n");
 }
 
 // REPLAY-14.
 TEST(Replay, RefusesAFileThatIsTooLargeWithoutReadingIt) {
-  const std::string path = fmt::format("{}/zeros-{}.run", testing::TempDir(), ::getpid());
+  const std::string path = fmt::format("{}/zeros-{}.script", testing::TempDir(), ::getpid());
   WriteWhole(path, "").value();
   std::filesystem::resize_file(path, (256 << 20) + 1);
   const Result<RunRecord> read = RunRecord::Load(path);
   std::filesystem::remove(path);
   ASSERT_FALSE(read.has_value());
   EXPECT_EQ(read.error().message(), path + " has more than 256 MiB");
+}
+
+Result<RunRecord> LoadBytes(std::string_view bytes) {
+  const std::string path = fmt::format("{}/bytes-{}.run", testing::TempDir(), ::getpid());
+  WriteWhole(path, bytes).value();
+  Result<RunRecord> read = RunRecord::Load(path);
+  std::filesystem::remove(path);
+  return read;
+}
+
+// REPLAY-1.
+TEST(Script, OfAWholeRunKeepsItsHashAndItsBuild) {
+  const RunRecord record = FirstFailure("I1");
+  const std::string path = fmt::format("{}/whole-{}.script", testing::TempDir(), ::getpid());
+  record.Save(path).value();
+  const RunRecord read = RunRecord::Load(path).value();
+  std::filesystem::remove(path);
+  ASSERT_TRUE(record.hash.has_value());
+  EXPECT_EQ(read.hash, record.hash);
+  EXPECT_EQ(read.build, BuildId());
+  EXPECT_EQ(read.ToScript(), record.ToScript());
+}
+
+// REPLAY-15.
+TEST(Script, IsReadInTheBinaryFormOfEarlierReleases) {
+  const RunRecord record = FirstFailure("I1");
+  const RunRecord read = LoadBytes(record.ToBytes()).value();
+  EXPECT_EQ(read.hash, record.hash);
+  EXPECT_EQ(read.ToScript(), record.ToScript());
+}
+
+// REPLAY-15.
+TEST(Script, NamesAnInvariantByItsNameOrItsId) {
+  const RunRecord read = LoadBytes(
+                             "\nseed 1\nfails by I1 is gone\nfails by progress: is stuck\n"
+                             "fails by aborted read is there\nfails by crash signal\n")
+                             .value();
+  EXPECT_EQ(read.causes, (std::set<std::string>{"I1 is gone", "I15 is stuck",
+                                                "aborted read is there", "crash signal"}));
+  EXPECT_EQ(read.ToScript(),
+            "seed 1\nfails by durability: is gone\nfails by progress: is stuck\n"
+            "fails by aborted read is there\nfails by crash signal\n\n");
+}
+
+// REPLAY-15.
+TEST(Script, SaysWhatAFileOfAnotherKindIs) {
+  const auto refusal = [](std::string_view bytes) { return LoadBytes(bytes).error().message(); };
+  EXPECT_TRUE(refusal(kServedRecordingMagic).contains("is a served run"));
+  EXPECT_TRUE(refusal("<!doctype html>").contains("is a web page"));
+  EXPECT_TRUE(refusal(std::string_view("ELF\2\0\0", 6)).contains("is not a script, a served run"));
+  EXPECT_TRUE(refusal("").contains("is empty"));
+}
+
+// REPLAY-15.
+TEST(Script, IsRefusedByTheConsoleWithTheCommandThatConvertsIt) {
+  const auto refusal = [](std::string_view bytes) {
+    return console::Recording::FromText(bytes).error().message();
+  };
+  const RunRecord record = FirstFailure("I1");
+  for (const std::string& script :
+       {record.ToScript(), "#\n" + record.ToScript(), record.ToBytes()}) {
+    EXPECT_EQ(refusal(script),
+              "this is a script, not a recording; `rmq-sim recording FILE` makes one of it");
+  }
+  EXPECT_TRUE(refusal(kServedRecordingMagic).starts_with("this is a served run"));
 }
 
 TEST(Script, IsRefusedWithTheLineThatNobodyCanRead) {

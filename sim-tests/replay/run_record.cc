@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "console/recording.h"
+#include "harness/checkers/invariants.h"
 #include "real/read_stream.h"
 #include "replay/run_record.pb.h"
 #include "wire/saved_text.h"
@@ -77,6 +78,45 @@ bool IsPlainWord(std::string_view word) {
   return std::ranges::all_of(word, [](unsigned char c) { return std::isalpha(c) != 0; });
 }
 
+// The reverse of CauseInWords. A cause that begins with an invariant's id stays as it is.
+std::string CauseFromWords(std::string_view words) {
+  std::string_view rest = words;
+  std::string_view name = TakePart(rest, ' ');
+  if (name.ends_with(':')) name.remove_suffix(1);
+  const Invariant* const invariant = FindInvariant(name);
+  if (invariant == nullptr) return std::string(words);
+  return fmt::format("{}{}{}", invariant->id, rest.empty() ? "" : " ", rest);
+}
+
+// The reverse of Hash128::ToString.
+std::optional<sim::Hash128> ParseRunHash(std::string_view text) {
+  constexpr size_t kDigitsOfHalf = 16;
+  if (text.size() != 2 * kDigitsOfHalf) return std::nullopt;
+  sim::Hash128 hash;
+  for (uint64_t* half : {&hash.high, &hash.low}) {
+    const char* const end = text.data() + kDigitsOfHalf;
+    if (std::from_chars(text.data(), end, *half, 16).ptr != end) return std::nullopt;
+    text.remove_prefix(kDigitsOfHalf);
+  }
+  return hash;
+}
+
+// The rest of a line that begins with `keyword`, or else nothing.
+std::string_view AfterKeyword(std::string_view keyword, std::string_view line) {
+  return line.starts_with(keyword) ? Trim(line.substr(keyword.size()), kLineBlanks) : "";
+}
+
+// Says what a file is that holds no script. Empty: it may hold one.
+std::string_view WhyNoScript(std::string_view text) {
+  if (text.starts_with(kServedRecordingMagic)) {
+    return "is a served run, which can't be changed, because only its clients know what they would "
+           "do in another run. `rmq-sim replay`, `explain` and `recording` without --odds take it";
+  }
+  if (text.starts_with("<!")) return "is a web page, not a script. Open it in a browser";
+  if (text.contains('\0')) return "is not a script, a served run or a recording";
+  return Trim(text, " \t\r\n").empty() ? "is empty" : "";
+}
+
 }  // namespace
 
 std::string RunRecord::ToBytes() const {
@@ -105,10 +145,11 @@ std::string RunRecord::ToBytes() const {
 
 Result<RunRecord> RunRecord::FromBytes(std::string_view bytes) {
   const auto corrupt = [](const char* what) {
-    return Fail(ErrorCode::kCorruption, fmt::format("record of a run: {}", what));
+    return Fail(ErrorCode::kCorruption, fmt::format("the binary script is damaged: {}", what));
   };
   pb::RunRecord in;
-  if (!in.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return corrupt("torn");
+  if (!in.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    return corrupt("it is cut off or torn");
   RunRecord record{.build = in.build(),
                    .violation = {},
                    .causes = {in.causes().begin(), in.causes().end()},
@@ -138,7 +179,7 @@ Result<RunRecord> RunRecord::FromBytes(std::string_view bytes) {
 
 std::string RunRecord::ToScript() const {
   std::string text = fmt::format("seed {}\n", draws.seed);
-  for (const std::string& cause : causes) text += fmt::format("fails by {}\n", cause);
+  for (const std::string& cause : causes) text += fmt::format("fails by {}\n", CauseInWords(cause));
   std::string occasion;
   for (const sim::Deviation& draw : draws.deviations) {
     const std::string& site = draws.site_names.at(draw.site);
@@ -157,16 +198,17 @@ std::string RunRecord::ToScript() const {
 Result<RunRecord> RunRecord::FromScript(std::string_view text) {
   RunRecord record;
   for (size_t number = 1; !text.empty(); ++number) {
-    constexpr std::string_view kCause = "fails by ";
-    constexpr std::string_view kSeed = "seed ";
     const std::string_view line = Trim(TakePart(text, '\n'), kLineBlanks);
     if (line.empty() || line.starts_with('#')) continue;
-    std::string_view digits =
-        line.starts_with(kSeed) ? Trim(line.substr(kSeed.size()), kLineBlanks) : "";
+    std::string_view digits = AfterKeyword("seed ", line);
     if (const std::optional<uint64_t> seed = TakeNumber(digits)) {
       record.draws.seed = *seed;
-    } else if (line.starts_with(kCause)) {
-      record.causes.emplace(line.substr(kCause.size()));
+    } else if (const auto cause = AfterKeyword("fails by ", line); !cause.empty()) {
+      record.causes.insert(CauseFromWords(cause));
+    } else if (const auto run_hash = ParseRunHash(AfterKeyword("hash ", line))) {
+      record.hash = run_hash;
+    } else if (const auto id = AfterKeyword("build ", line); !id.empty() && !id.contains('=')) {
+      record.build = id;
     } else if (!ReadDraws(line, record.draws)) {
       return Fail(ErrorCode::kCorruption,
                   fmt::format("line {} of the script is no seed, cause or draw: '{}'", number,
@@ -185,30 +227,35 @@ Result<void> WriteWhole(const std::string& path, std::string_view bytes) {
 }
 
 Result<void> RunRecord::Save(const std::string& path) const {
-  return WriteWhole(path, ToBytes());
+  std::string head;
+  if (!build.empty()) head += fmt::format("build {}\n", build);
+  if (hash.has_value()) head += fmt::format("hash {}\n", hash->ToString());
+  return WriteWhole(path, head + ToScript());
 }
 
 Result<RunRecord> RunRecord::Load(const std::string& path) {
   RMQ_TRY(const std::string bytes, real::ReadStream(path, kLargestRunFile));
-  if (bytes.starts_with(kServedRecordingMagic)) {
-    return Fail(ErrorCode::kInvalidArgument,
-                path +
-                    " is a recording of `serve`: what its clients would do in another run is "
-                    "unknown. It can be replayed, explained, and written for the Console");
-  }
+  const auto with_path = [&path](Result<RunRecord> record) -> Result<RunRecord> {
+    if (!record.has_value()) return Fail(WithContext(record.error(), path));
+    return record;
+  };
+  // The binary form begins with the tag of the seed, or of the build if the seed is 0.
+  if (bytes.starts_with('\x08') || bytes.starts_with('\x12')) return with_path(FromBytes(bytes));
   std::string converted;
   const std::string_view text = wire::SavedText(bytes, converted);
-  if (text.starts_with('{')) {
-    const auto recording = console::Recording::FromText(text);
-    if (!recording.has_value()) return Fail(WithContext(recording.error(), path));
-    if (recording->script.empty()) return Fail(ErrorCode::kCorruption, path + " has no script");
-    return FromScript(recording->script);
+  if (const std::string_view why = WhyNoScript(text); !why.empty()) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("{} {}", path, why));
   }
-  // The other form begins with the number of a field.
-  const bool is_script = !bytes.empty() && static_cast<unsigned char>(bytes.front()) >= ' ';
-  Result<RunRecord> record = is_script ? FromScript(text) : FromBytes(bytes);
-  if (!record.has_value()) return Fail(WithContext(record.error(), path));
-  return record;
+  if (!text.starts_with('{')) return with_path(FromScript(text));
+  const auto recording = console::Recording::FromText(text);
+  if (!recording.has_value()) return Fail(WithContext(recording.error(), path));
+  if (recording->script.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                path +
+                    " is a recording without a script, as that of a served run is. `mqconsole "
+                    "--recording` takes it");
+  }
+  return with_path(FromScript(recording->script));
 }
 
 std::string BuildId() {
@@ -231,6 +278,13 @@ std::string CauseOf(const Violation& violation) {
     previous = word;
   }
   return cause;
+}
+
+std::string CauseInWords(std::string_view cause) {
+  std::string_view rest = cause;
+  const Invariant* const invariant = FindInvariant(TakePart(rest, ' '));
+  if (invariant == nullptr) return std::string(cause);
+  return fmt::format("{}{}{}", invariant->name, rest.empty() ? "" : ": ", rest);
 }
 
 }  // namespace rmq::simtest

@@ -355,7 +355,8 @@ std::string Size::ToString() const {
 
 Result<Shrunk> Shrink(const World& world, const RunRecord& record, const ShrinkOptions& options) {
   if (record.causes.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "the recorded run did not fail");
+    return Fail(ErrorCode::kInvalidArgument,
+                "only a failing run can be shrunk, and this file names no failure");
   }
   return Shrinker(world, record, options).Run();
 }

@@ -10,7 +10,9 @@
 
 #include "explain/recorder.h"
 #include "explain/timeline_files.h"
+#include "harness/checkers/invariants.h"
 #include "replay/commands.h"
+#include "replay/outcome.h"
 #include "replay/trial.h"
 #include "serve/recording_file.h"
 
@@ -80,7 +82,7 @@ Result<ShownRun> RunToShow(const std::string& path) {
   fmt::print("{}", report.ToText());
   shown.run.recording.title = std::filesystem::path(path).filename();
   shown.facts = {.title = shown.run.recording.title,
-                 .summary = fmt::format("{}; {}", report.run.Verdict(), report.run.Summary()),
+                 .summary = fmt::format("{}; {}", VerdictInWords(report.run), report.run.Summary()),
                  .has_replicas = clients->setup().members() > 1,
                  .is_served = true};
   return shown;
@@ -94,7 +96,8 @@ ServedRunOptions TellingOnStderr() {
               [told = 0](Tick at, const Violation& violation) mutable {
                 if (++told > kViolationsToldAtOnce) return;
                 fmt::print(stderr, "{:>10.3f} s  a server has broken {}: {}\n",
-                           InSeconds(at - Tick{}), violation.checker, violation.text);
+                           InSeconds(at - Tick{}), CheckerInWords(violation.checker),
+                           violation.text);
               }};
 }
 

@@ -1,4 +1,4 @@
-// What rmq-sim does with the recording of a served run. Each function prints what it does, and
+// What rmq-sim does with the file of a served run. Each function prints what it does, and
 // returns an exit code. That is 2 if the file is refused, or this build runs it differently.
 #pragma once
 

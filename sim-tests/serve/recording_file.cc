@@ -50,7 +50,7 @@ bool ReadMagic(std::istream& file) {
 
 std::unexpected<Error> IsCut() {
   return Fail(ErrorCode::kCorruption,
-              "the recording is cut off: its run was killed, or the file was not copied whole");
+              "the served run is cut off: rmq-sim was killed, or the file was not copied whole");
 }
 
 }  // namespace
@@ -81,7 +81,7 @@ Result<RecordingWriter> RecordingWriter::Create(const std::string& path, const S
   if (S_ISREG(status.st_mode)) {
     if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
       return Fail(ErrorCode::kAlreadyExists,
-                  fmt::format("{}: another run writes it; name another file with --record", path));
+                  fmt::format("{}: another run writes it; name another file with --save", path));
     }
     if (::ftruncate(file.get(), 0) != 0) return fail(errno);
   }
@@ -158,7 +158,7 @@ Result<void> RecordedClients::ReadSetup() {
   RMQ_TRY(setup_, wire::FromJson<ServedSetup>(std::string_view(frame).substr(1)));
   if (setup_.groups < 1 || setup_.groups > kMostGroups || setup_.fault_interval_ms < 1 ||
       std::ssize(setup_.broker_ports) != int64_t{setup_.groups} * setup_.members()) {
-    return Fail(ErrorCode::kCorruption, "the recording describes no cluster");
+    return Fail(ErrorCode::kCorruption, "the served run describes no cluster");
   }
   return {};
 }
@@ -170,7 +170,7 @@ Result<void> RecordedClients::FindEnding() {
     const std::string_view contents = std::string_view(frame).substr(1);
     if (frame.front() == kInputFrame && contents.size() >= kInputFieldBytes) continue;
     if (frame.front() != kEndingFrame || contents.size() != kEndingBytes) {
-      return Fail(ErrorCode::kCorruption, "the recording has a frame of an unknown kind");
+      return Fail(ErrorCode::kCorruption, "the served run has a frame of an unknown kind");
     }
     wire::BinaryReader fields = FieldsOf(contents);
     ending_.hash.high = fields.Read<uint64_t>();
@@ -185,7 +185,7 @@ Result<void> RecordedClients::FindEnding() {
 Result<std::string> RecordedClients::ReadFrame() {
   const std::streamoff at = file_.tellg();
   const auto damaged = [at] {
-    return Fail(ErrorCode::kCorruption, fmt::format("the recording is damaged at byte {}", at));
+    return Fail(ErrorCode::kCorruption, fmt::format("the served run is damaged at byte {}", at));
   };
   std::array<char, kFrameHeadBytes> head{};
   if (!file_.read(head.data(), head.size())) return IsCut();

@@ -48,7 +48,7 @@ class RecordingWriter {
   int error_ = 0;
 };
 
-// Gives a run the inputs of a recording. It ends a run that leaves the recorded one.
+// Gives a run the inputs of a served run. It ends a run that leaves the recorded one.
 class RecordedClients final : public Clients {
  public:
   // Checks the whole file. kCorruption: it is cut or damaged. kInvalidArgument: it is of another

@@ -13,6 +13,14 @@ namespace {
 constexpr int64_t kRecordedRateWindowMs = 2000;
 constexpr int64_t kLatestRecordedMs = 100'000'000'000'000;
 
+// Recognizes the simulator's other files (REPLAY-15). Empty: it is none of them.
+std::string_view OtherSimulatorFile(std::string_view text) {
+  if (text.starts_with("rmq-sim served run\n")) return "a served run";
+  const bool is_binary_script = text.starts_with('\x08');
+  return is_binary_script || text.starts_with("seed ") || text.contains("\nseed ") ? "a script"
+                                                                                   : "";
+}
+
 }  // namespace
 
 std::string Recording::ToText() const {
@@ -27,9 +35,15 @@ Result<Recording> Recording::FromText(std::string_view text) {
                 fmt::format("not a recording ({}); `rmq-sim recording` writes one", why));
   };
   std::string converted;
-  const auto document =
-      wire::ParseJson(wire::SavedText(text, converted), {.max_value_count = 50'000'000});
-  if (!document.has_value()) return wrong(document.error().message());
+  text = wire::SavedText(text, converted);
+  const auto document = wire::ParseJson(text, {.max_value_count = 50'000'000});
+  if (!document.has_value()) {
+    const std::string_view kind = OtherSimulatorFile(text);
+    if (kind.empty()) return wrong(document.error().message());
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        fmt::format("this is {}, not a recording; `rmq-sim recording FILE` makes one of it", kind));
+  }
   Result<Recording> recording;
   wire::JsonFault fault;
   if (!wire::ReadJson(document->root(), *recording, fault))

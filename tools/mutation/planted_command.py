@@ -36,9 +36,9 @@ def parse_options() -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME")
     add_trial_options(parser, seeds=1000)
-    # A recorded run has the policy that its seed draws.
+    # A script has the policy that its seed draws.
     either = parser.add_mutually_exclusive_group().add_argument
-    either("--policy", help="runs all seeds under this scheduling policy (see rmq-sim --help)")
+    either("--policy", help="runs all seeds under this scheduling policy (see rmq-sim run --help)")
     either("--corpus", action="store_true",
            help="shrinks each run that found a bug, and saves it in sim-tests/corpus")
     return parser.parse_args()
@@ -73,10 +73,10 @@ def why_not_found(trial: Trial[Bug], bug: Bug) -> str:
 def keep_smallest_run(simulator: Simulator, bug: Bug, seed: int, jobs: int) -> str:
     """Returns what is left of the run."""
     with tempfile.TemporaryDirectory() as folder:
-        record = pathlib.Path(folder, "record")
-        simulator.command([bug], "run", "--seed", str(seed), "--record", record)
-        output = simulator.command([bug], "shrink", record, "--jobs", str(jobs),
-                                   "--out", CORPUS / f"{bug.name}.run").stdout
+        script = pathlib.Path(folder, "whole.script")
+        simulator.command([bug], "run", "--seed", str(seed), "--save", script)
+        output = simulator.command([bug], "shrink", script, "--jobs", str(jobs),
+                                   "--out", CORPUS / f"{bug.name}.script").stdout
     left = re.search(r"runs, (\d+ CPU s): from .* to (\d+ operations, \d+ faults)", output)
     if left is None:
         raise Trouble(f"{bug.name} can't be shrunk:\n{output[-4000:]}")
@@ -84,8 +84,8 @@ def keep_smallest_run(simulator: Simulator, bug: Bug, seed: int, jobs: int) -> s
 
 
 def corpus_has_lost(simulator: Simulator, bug: Bug) -> bool:
-    record = CORPUS / f"{bug.name}.run"
-    return record.exists() and simulator.command([bug], "replay", record).returncode == 0
+    script = CORPUS / f"{bug.name}.script"
+    return script.exists() and simulator.command([bug], "replay", script).returncode == 0
 
 
 def main() -> None:
@@ -115,7 +115,7 @@ def main() -> None:
         if options.corpus:
             print(f"shrunk {bug.name}: {keep_smallest_run(simulator, bug, seed, options.jobs)}")
         elif corpus_has_lost(simulator, bug):
-            print(f"note   {bug.name}: its record has lost it: tools/mutants --corpus {bug.name}")
+            print(f"note   {bug.name}: its script has lost it: tools/mutants --corpus {bug.name}")
 
     for seed, failure in sorted(trial.red.items()):
         print(f"note   seed {seed} is left out, because it fails without a bug: {failure[:240]}")

@@ -2,10 +2,10 @@
 
 import contextlib
 import hashlib
+import json
 import os
 import pathlib
 import pickle
-import re
 import resource
 import shutil
 import signal
@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import threading
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from mutation.mutant import ACTIVE, Switched
@@ -35,7 +35,9 @@ class Run(NamedTuple):
         return zlib.decompress(self.packed_table)
 
 
-def describe_failure(exit_code: int, output: str) -> str | None:
+def describe_failure(exit_code: int, output: str,
+                     violations: Sequence[Mapping[str, str]]) -> str | None:
+    """`violations` are those of the run's JSON."""
     if exit_code == 0:
         return None
     lines = output.splitlines()
@@ -45,10 +47,8 @@ def describe_failure(exit_code: int, output: str) -> str | None:
         return f"assertion: {assertion}"
     if exit_code < 0:
         return f"crash: {signal.strsignal(-exit_code)}"
-    # A failing run prints its verdict, and then each violation.
-    for pattern in (r"^seed \d+: (.*)", r"^FAILED: (.*)"):
-        if violation := re.search(pattern, output, re.MULTILINE):
-            return f"violation: {violation[1]}"
+    if violations:
+        return f"violation: {violations[0]['checker']}: {violations[0]['text']}"
     return f"crash: exit code {exit_code}: {lines[-1] if lines else 'no output'}"
 
 
@@ -97,16 +97,19 @@ class Simulator:
 
     def execute(self, seed: int, mutants: Sequence[Switched], cpu_limit: int) -> Run:
         with self.table(mutants) as table:
-            output = table.with_name("output")
+            output, results = table.with_name("output"), table.with_name("results.json")
             with output.open("wb") as file:
                 process = subprocess.Popen(
-                    [self.program, "run", "--seed", str(seed), *self.run_flags], stdout=file,
-                    stderr=file, env=os.environ | {TABLE_VARIABLE: str(table)})
+                    [self.program, "run", "--seed", str(seed), "--json", results, *self.run_flags],
+                    stdout=file, stderr=file, env=os.environ | {TABLE_VARIABLE: str(table)})
             cpu_seconds = wait_within_limits(process, cpu_limit)
             # A run that was stopped from outside says nothing about its mutants.
             if -process.returncode in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
                 raise KeyboardInterrupt
-            failure = describe_failure(process.returncode, output.read_text(errors="replace"))
+            has_verdict = process.returncode == 1 and results.exists()
+            found = json.loads(results.read_text(errors="replace")) if has_verdict else {}
+            failure = describe_failure(process.returncode, output.read_text(errors="replace"),
+                                       found.get("violations", []))
             return Run(failure, cpu_seconds, zlib.compress(table.read_bytes()))
 
 

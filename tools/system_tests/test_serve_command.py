@@ -74,11 +74,11 @@ def test_a_recording_is_explained_and_written_for_the_console(binaries: Path,
     assert '"orders"' in (directory / "served-1.run.recording").read_text()
 
     done = sim(binaries, directory, "shrink", "served-1.run")
-    assert done.returncode == 2 and "is a recording of `serve`" in done.stderr
+    assert done.returncode == 2 and "is a served run" in done.stderr
     (directory / "cut.run").write_bytes((directory / "served-1.run").read_bytes()[:-1])
     for command in ("replay", "explain", "recording"):
         done = sim(binaries, directory, command, "cut.run")
-        assert done.returncode == 2 and "cut.run: the recording is cut off" in done.stderr
+        assert done.returncode == 2 and "cut.run: the served run is cut off" in done.stderr
 
 
 # SERVE-16. The signal stands in for a server's assertion. It does not come again in the replay.

@@ -52,7 +52,7 @@ const frames = [before, afterLoss].map((observations, i) => ({
   observations,
 }));
 const recording = JSON.stringify({ consoleRecording: 1, title: "a lost site", frames });
-const server = await cluster.startConsole("--recording", cluster.file("site.run", recording));
+const server = await cluster.startConsole("--recording", cluster.file("site.recording", recording));
 
 journey("a lost site is named on the first screen, above its consequences", async (open) => {
   const page = await open(server, `?at=${START + 10_000}`);

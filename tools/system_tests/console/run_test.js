@@ -39,15 +39,15 @@ cluster: sync flush = 1
 added: happens = 1, kind = 3, broker = 1, time = 3000000000, duration = 1000000000
 added 1/0: happens = 1, kind = 0, broker = 1, time = ${second}000000000, duration = 2000000000
 ${sends.join("")}`;
-cluster.file("green.run", script(9));
-cluster.file("later.run", script(10));
-await simulate("recording green.run --out green.recording");
-await simulate("recording later.run --out later.recording");
+cluster.file("green.script", script(9));
+cluster.file("later.script", script(10));
+await simulate("recording green.script --out green.recording");
+await simulate("recording later.script --out later.recording");
 await simulate("fork green.recording --at 12 --fault lose-disk --on broker-a --out red.recording");
-await simulate("shrink red.recording --out small.run");
-await simulate("recording small.run --odds 2 --out small.recording");
+await simulate("shrink red.recording --out small.script");
+await simulate("recording small.script --odds 2 --out small.recording");
 const send = `${join(process.env.BIN, "mqadmin")} sendMessage -t orders -p hello`;
-const sent = await simulate(`serve --faults none --record served.run -- ${send}`);
+const sent = await simulate(`serve --faults none --save served.run -- ${send}`);
 await simulate("recording served.run");
 const green = await show(
   `green.recording --beside later.recording --simulator ${join(process.env.BIN, "rmq-sim")}`,
@@ -108,7 +108,7 @@ journey("row 56: an event leads to the cluster as it was then", async (open) => 
   await page.locator(".event", { hasText: "kill broker" }).click();
   await follow(page, "The cluster then");
   await row(page, "broker-b", "Down").waitFor();
-  await page.getByRole("combobox", { name: "Run" }).selectOption("later.run");
+  await page.getByRole("combobox", { name: "Run" }).selectOption("later.script");
   await row(page, "broker-b", "Down").waitFor({ state: "detached" });
 });
 
@@ -189,7 +189,7 @@ journey("row 61: with replicas, a message's life has their writes", async (open)
 
 journey("row 58: a change of one line is found as the first event that differs", async (open) => {
   const page = await open(green, "run/compare");
-  const marked = card(page, "green.run").locator("tr", { has: page.locator("mark") });
+  const marked = card(page, "green.script").locator("tr", { has: page.locator("mark") });
   await sees(marked, /^9\.000\d+ s$/);
   await sees(marked, /broker-b/);
   await marked.getByRole("link").click();
@@ -221,7 +221,7 @@ journey("row 59: without a simulator, the page has the command that forks", asyn
   await fill(dialog(page), { "At second": "2" });
   assert.equal(await dialog(page).getByRole("button", { name: "Fork" }).isDisabled(), true);
   const command = await dialog(page).locator("pre").innerText();
-  assert.match(await simulate(command.replace("rmq-sim ", "")), /\[kill broker x2\]/);
+  assert.match(await simulate(command.replace("rmq-sim ", "")), /kill broker x2/);
 });
 
 test("row 59: a fork needs an operator, a simulator that starts, and a broker of the run", async () => {
@@ -249,7 +249,7 @@ journey("row 59: the odds of a failure rise from none to all", async (open) => {
 journey("row 60: the shrunken schedule stands beside the full one, and is a test", async (open) => {
   const permissions = ["clipboard-read", "clipboard-write"];
   const page = await open(red, "run/schedule", { permissions });
-  const [full, small] = [page.locator("section.card").first(), card(page, "small.run")];
+  const [full, small] = [page.locator("section.card").first(), card(page, "small.script")];
   await sees(row(small), "lose disk, broker-a");
   assert.equal(await row(full).count(), 3);
   assert.ok((await row(small).count()) < 3);
@@ -258,7 +258,7 @@ journey("row 60: the shrunken schedule stands beside the full one, and is a test
   mkdirSync(join(cluster.directory, "sim-tests/corpus"), { recursive: true });
   const input = await page.evaluate(() => navigator.clipboard.readText());
   execFileSync("sh", { input, cwd: cluster.directory });
-  assert.match(await simulate("replay sim-tests/corpus/seed-17.run", 1), /it still fails/);
+  assert.match(await simulate("replay sim-tests/corpus/seed-17.script", 1), /it still fails/);
 });
 
 journey(

@@ -89,7 +89,7 @@ function scriptOf(number) {
 
 // corpus_test runs each script of that folder, and demands that it is clean (REPLAY-7).
 const asTest = (script) =>
-  `cat > sim-tests/corpus/seed-${parseInt(script.slice(5))}.run <<'END'\n${script.replace(/^END$/gm, "#")}END\n`;
+  `cat > sim-tests/corpus/seed-${parseInt(script.slice(5))}.script <<'END'\n${script.replace(/^END$/gm, "#")}END\n`;
 
 async function copy(text) {
   try {
@@ -108,7 +108,7 @@ async function schedule(number, { runs }) {
   const [violation] = run.violations;
   const end = Math.max(1, violation?.t ?? 0, ...run.faults.map(({ until }) => until));
   const span = ({ t, until }) => bar(0.02 + (0.98 * (until - t)) / end, "warn", (0.98 * t) / end);
-  const download = { href: url(["recording", "script"], { run: number }), download: "script.run" };
+  const download = { href: url(["recording", "script"], { run: number }), download: "run.script" };
   return h(
     "section.card",
     h(
