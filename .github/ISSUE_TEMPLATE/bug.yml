@@ -27,7 +27,7 @@ body:
       label: Seed
       description: >
         If the simulator or one of its tests failed, give the seed and the command that it printed.
-        A seed repeats its run only at the same commit. For `rmq-sim serve`, attach the recording too.
+        A seed repeats its run only at the same commit. For `rmq-sim serve`, attach the served run (`served-SEED.run`) too.
       placeholder: rmq-sim run --seed 17
   - type: textarea
     id: setup
