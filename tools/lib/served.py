@@ -1,4 +1,4 @@
-"""A simulated cluster that `rmq-sim serve` runs for real clients, and its recording."""
+"""A simulated cluster that `rmq-sim serve` runs for real clients."""
 
 import contextlib
 import json
@@ -25,13 +25,13 @@ class ServedCluster:
 
     def __init__(self, directory: Path, binaries: Path, arguments: Sequence[str]):
         self.directory, self.binaries = directory, binaries
-        self.recording, self.certificate = directory / "recording", directory / "certificate.pem"
+        self.recording, self.certificate = directory / "served.run", directory / "certificate.pem"
         self.log = directory / "serve.log"
         self.variables: dict[str, str] = {}
         self.began = time.monotonic()
         with self.log.open("w") as log:
             self.process = subprocess.Popen(
-                [binaries / "rmq-sim", "serve", *arguments, "--record", self.recording,
+                [binaries / "rmq-sim", "serve", *arguments, "--save", self.recording,
                  "--json", directory / "serve.json", "--certificate", self.certificate],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
@@ -76,7 +76,7 @@ class ServedCluster:
         return self.read_report("serve", code), time.monotonic() - self.began
 
     def replay(self) -> tuple[Report, float]:
-        """The same for a replay of the recording. REQUIRES: it has stopped."""
+        """The same for a replay of the served run. REQUIRES: it has stopped."""
         began = time.monotonic()
         with (self.directory / "replay.log").open("w") as log:
             done = subprocess.run([self.binaries / "rmq-sim", "replay", self.recording,
@@ -95,7 +95,7 @@ class ServedCluster:
 
 @contextlib.contextmanager
 def served_cluster(directory: Path, binaries: Path, *arguments: str) -> Iterator[ServedCluster]:
-    """After a failure in the block it stops in order too, so that the recording is whole."""
+    """After a failure in the block it stops in order too, so that the served run is whole."""
     cluster = ServedCluster(directory, binaries, arguments)
     try:
         cluster.await_ready()

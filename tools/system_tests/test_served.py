@@ -3,7 +3,7 @@
 A producer sends messages with unique keys, and consumers take them, under a kill of the leader and
 random faults. After the faults have ended, each acknowledged message must arrive, and twice if the
 report says that it was stored twice. Each key that a consumer got twice must be in the report.
-The oracle must find nothing, and the recording must replay to the same hash.
+The oracle must find nothing, and the served run must replay to the same hash.
 
 --rounds N makes N longer runs in place of the brief ones, with the seeds from --seed on. They go
 through the clients, the kinds of replication, two groups, and all kinds of faults. In these the
