@@ -29,6 +29,7 @@ Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, Service& serv
       limiter_(limiter),
       options_{
           .max_message_bytes = 2 * static_cast<size_t>(config.max_body_bytes) + kRoomBesideBodies,
+          .idle_timeout = seconds(config.grpc_idle_seconds),
           .kept_headers = kKeptHeaders,
           .budget = std::move(budget)} {}
 

@@ -72,6 +72,9 @@ struct ProxyConfig {
   int64_t max_invisible_ms = wire::kMaxInvisibleTimeMs;
   int64_t max_poll_ms = 20'000;
   int64_t receive_batch_size = 32;
+  // A gRPC connection that is silent for so long is closed. Only a simulation changes it
+  // (SERVE-19).
+  int64_t grpc_idle_seconds = 120;
 
   bool trace = false;
 
