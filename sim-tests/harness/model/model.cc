@@ -82,6 +82,12 @@ Model::Pipe Model::OpenPipe(std::string_view process, std::string_view to_machin
 void Model::BytesWritten(Tick at, std::string_view process, std::string_view to_machine,
                          uint64_t pipe, Slice bytes) {
   TraceRelay::BytesWritten(at, process, to_machine, pipe, bytes);
+  if (tapped_machines_.contains(MachineOf(process)) || tapped_machines_.contains(to_machine))
+    return;
+  See(process, to_machine, pipe, bytes);
+}
+
+void Model::See(std::string_view process, std::string_view to_machine, uint64_t pipe, Slice bytes) {
   if (cluster_.is_in_mistakes()) return;
   const auto [entry, is_new] = pipes_.try_emplace(pipe);
   Pipe& own = entry->second;

@@ -8,6 +8,8 @@
 
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -31,6 +33,12 @@ class Model final : private TraceRelay {
     AssertionFailed("the model has this rule", __FILE__, __LINE__);
   }
 
+  // SERVE-10. What this machine and the servers write to each other is left out, because a tap
+  // changes it on its way. The tap calls See with what the servers read and write.
+  void LeaveToTap(std::string machine) { tapped_machines_.insert(std::move(machine)); }
+  // The two directions of a connection are the pipes 2n and 2n + 1.
+  void See(std::string_view process, std::string_view to_machine, uint64_t pipe, Slice bytes);
+
   // See Rule::CheckAtRest.
   void CheckAtRest();
 
@@ -53,6 +61,7 @@ class Model final : private TraceRelay {
   Cluster& cluster_;
   std::vector<std::unique_ptr<Rule>> rules_;
   std::unordered_map<uint64_t, Pipe> pipes_;
+  std::set<std::string, std::less<>> tapped_machines_;
 };
 
 }  // namespace rmq::simtest
