@@ -126,15 +126,18 @@ rmq_test(NAME explore_test SRCS explore/excuse_tally_test.cc explore/explorer_te
   explore/mark_counts_test.cc DEPS rmq::explore)
 
 # A simulated cluster for real clients.
-add_library(rmq_serve STATIC arguments.cc help.cc serve/broker_tap.cc serve/control_api.cc serve/gateway.cc
-  serve/live_clients.cc serve/message_ledger.cc serve/message_report.cc serve/ports.cc
-  serve/recorded_commands.cc serve/recording_file.cc serve/request_watch.cc serve/serve_command.cc
+add_library(rmq_serve STATIC arguments.cc help.cc serve/backlog.cc serve/child_process.cc
+  serve/consumer_watch.cc serve/control_api.cc serve/delivered_records.cc serve/frame_tap.cc
+  serve/gateway.cc serve/housekeeping.cc serve/live_clients.cc serve/message_faults.cc
+  serve/message_ledger.cc serve/message_report.cc serve/ports.cc serve/producer_watch.cc
+  serve/recorded_commands.cc serve/recording_file.cc serve/serve_command.cc serve/serve_options.cc
   serve/served_faults.cc serve/served_report.cc serve/served_run.cc serve/user_command.cc)
 add_library(rmq::serve ALIAS rmq_serve)
-target_link_libraries(rmq_serve PUBLIC rmq::replay rmq_recorder rmq::http)
+target_link_libraries(rmq_serve PUBLIC rmq::replay rmq_recorder rmq::http rmq::mqadmin_commands
+  PRIVATE rmq::real)
 
-rmq_test(NAME serve_test SRCS model/message_rules_test.cc serve/request_watch_test.cc
-  serve/served_run_test.cc DEPS rmq::serve)
+rmq_test(NAME serve_test SRCS model/message_rules_test.cc serve/application_faults_test.cc
+  serve/request_watch_test.cc serve/served_run_test.cc DEPS rmq::serve)
 
 rmq_program(NAME rmq-sim SRCS hunt.cc load.cc rmq_sim.cc
   DEPS rmq::bisect rmq::crashpoints rmq::explore rmq::replay rmq::serve)

@@ -25,8 +25,16 @@ COMMAND gets NAMESRV_ADDR, ROCKETMQ_ENDPOINTS and RMQ_SIM_URL in its environment
   --groups N                the number of replica groups (default 1)
   --replication MODE        dledger (default), controller, master-slave or none
   --faults KIND,…           default, all, none, kill-leader, kill-proxy, partition, pause,
-                            lose-send-answer, lose-ack, fill-disk, power-cut
+                            lose-send-answer, lose-ack, deliver-twice, lose-commit, refuse-sends,
+                            reorder, kill-application, fill-disk, power-cut
   --fault-interval SECONDS  the time between faults (default 10)
+  --application 'COMMAND'   starts the application, which kill-application kills and restarts
+  --fail-on LIST,…          exits with 4 if one of these lists of the report has an entry
+  --topic NAME[:TYPE[:N]]   a topic with N queues; TYPE is normal, fifo, delay or transaction
+  --consumer-group NAME     a consumer group; NAME:fifo is an orderly one
+  --cluster-file FILE       the topics and consumer groups of a cluster file
+  --listen ADDRESS          where the ports are, which have no access control (default 127.0.0.1)
+  --advertise HOST          the address or host name at which clients reach them
   --broker-key KEY=VALUE    a setting of all brokers; may be repeated
   --certificate FILE        writes the proxies' TLS certificate
   --save FILE               where the served run goes (default served-SEED.run)

@@ -44,6 +44,8 @@ class Clients {
   virtual void Close(uint32_t /*connection*/, bool /*reset*/) {}
   // While a connection is held, no more of its bytes are wanted.
   virtual void Hold(uint32_t /*connection*/, bool /*held*/) {}
+  // Kills the application, which starts again after kApplicationRestartPause.
+  virtual void KillApplication() {}
   // The simulation is to be this much further ahead of the wall clock.
   virtual void GetAhead(nanoseconds /*duration*/) {}
 };

@@ -11,6 +11,8 @@ namespace rmq::simtest {
 namespace {
 
 constexpr std::string_view kFaultsPath = "/faults/";
+constexpr auto kOtherPaths =
+    std::to_array<std::string_view>({"/report", "/heal", "/advance", "/wait", "/reset"});
 constexpr hours kLongestFault{1};
 constexpr seconds kLongestPause{60};  // Heal can't end one.
 // SERVE-19. A jump costs nothing, but ends each silent connection and each leadership.
@@ -72,10 +74,10 @@ http::Response ControlApi::Handle(Context& ctx, const http::Request& request) {
   const auto kind = path.starts_with(kFaultsPath)
                         ? std::ranges::find(names, path.substr(kFaultsPath.size()))
                         : names.end();
-  if (kind == names.end() && path != "/heal" && path != "/advance" && path != "/report") {
+  if (kind == names.end() && std::ranges::count(kOtherPaths, path) == 0) {
     return FieldResponse(404, "error",
-                         fmt::format("there are GET /report, POST /heal, POST /advance, and POST "
-                                     "/faults/KIND with the kinds {}",
+                         fmt::format("there are GET /report, POST /heal, POST /advance, POST "
+                                     "/wait, POST /reset, and POST /faults/KIND with the kinds {}",
                                      fmt::join(names, ", ")));
   }
   if (const std::string method = path == "/report" ? "GET" : "POST"; request.method != method) {
@@ -85,12 +87,14 @@ http::Response ControlApi::Handle(Context& ctx, const http::Request& request) {
   }
   if (path == "/report") {
     Results results;
-    report_().PutInto(results);
+    parts_.report().PutInto(results);
     return JsonResponse(200, results.Finish());
   }
+  if (path == "/wait") return ResponseOf(Wait(ctx, request));
   const auto alone = one_change_.Lock(ctx);
   if (!alone.has_value()) return ResponseOf(Fail(alone.error()));
   if (path == "/heal") return ResponseOf(Heal(ctx, request));
+  if (path == "/reset") return ResponseOf(Reset(ctx, request));
   if (path == "/advance") return ResponseOf(Advance(ctx, request));
   return ResponseOf(InjectFault(ctx, static_cast<FaultKind>(kind - names.begin()), request));
 }
@@ -99,39 +103,61 @@ Result<std::string> ControlApi::InjectFault(Context& ctx, FaultKind kind,
                                             const http::Request& request) {
   using enum FaultKind;
   using Names = std::vector<std::string_view>;
-  RMQ_TRY(CheckParameters(request, kind == kLoseSendAnswer ? Names{"topic"}
-                                   : kind == kLoseAck      ? Names{"topic", "seconds"}
+  const bool is_instant =
+      kind == kLoseSendAnswer || kind == kLoseCommit || kind == kKillApplication;
+  RMQ_TRY(CheckParameters(request, is_instant              ? Names{"topic"}
+                                   : WaitsForRequest(kind) ? Names{"topic", "seconds"}
                                    : kind == kKillProxy    ? Names{"seconds"}
                                                            : Names{"on", "seconds"}));
-  RMQ_TRY(const nanoseconds lasts,
-          SecondsOf(request, kind == kLoseAck ? "60" : "3",
-                    kind == kPause ? kLongestPause : seconds(kLongestFault)));
-  return faults_.Inject(ctx, {.kind = kind,
-                              .on = std::string(request.parameter("on").value_or("")),
-                              .lasts = lasts,
-                              .topic = std::string(request.parameter("topic").value_or(""))});
+  const bool hits_one = kind == kDeliverTwice || kind == kRefuseSends;
+  nanoseconds lasts{0};
+  if (!hits_one || request.parameter("seconds").has_value()) {
+    RMQ_TRY(lasts, SecondsOf(request, WaitsForRequest(kind) ? "60" : "3",
+                             kind == kPause ? kLongestPause : seconds(kLongestFault)));
+  }
+  return parts_.faults.Inject(ctx, {.kind = kind,
+                                    .on = std::string(request.parameter("on").value_or("")),
+                                    .lasts = lasts,
+                                    .topic = std::string(request.parameter("topic").value_or(""))});
 }
 
 Result<std::string> ControlApi::Heal(Context& ctx, const http::Request& request) {
   RMQ_TRY(CheckParameters(request, {}));
-  faults_.Heal(ctx);
-  RMQ_TRY(faults_.AwaitLeaders(ctx));
+  parts_.faults.Heal(ctx);
+  RMQ_TRY(parts_.faults.AwaitLeaders(ctx));
   return "the cluster has settled";
+}
+
+Result<std::string> ControlApi::Wait(Context& ctx, const http::Request& request) {
+  RMQ_TRY(CheckParameters(request, {"seconds"}));
+  RMQ_TRY(const nanoseconds timeout, SecondsOf(request, "60", kLongestFault));
+  RMQ_TRY(parts_.backlog.AwaitAll(ctx, timeout));
+  return "no message waits";
+}
+
+// SERVE-27.
+Result<std::string> ControlApi::Reset(Context& ctx, const http::Request& request) {
+  RMQ_TRY(CheckParameters(request, {}));
+  parts_.faults.HealQuickly(ctx);
+  RMQ_TRY(parts_.faults.AwaitLeaders(ctx));
+  RMQ_TRY(parts_.empty_cluster(ctx));
+  parts_.faults.StartRandomFaults(ctx);
+  return "the cluster is empty";
 }
 
 Result<std::string> ControlApi::Advance(Context& ctx, const http::Request& request) {
   RMQ_TRY(CheckParameters(request, {"seconds"}));
   RMQ_TRY(const nanoseconds duration, SecondsOf(request, "", kLongestAdvance - advanced_));
   advanced_ += duration;
-  log_.Add(FaultKind::kAdvance, "all clocks", duration);
+  parts_.log.Add(FaultKind::kAdvance, "all clocks", duration);
   const nanoseconds hurried = duration <= kLongestHurry ? duration : kHurryBeforeJump;
-  RMQ_TRY(gateway_.Hurry(ctx, hurried));
+  RMQ_TRY(parts_.gateway.Hurry(ctx, hurried));
   if (duration > hurried) {
-    gateway_.Skip(duration - hurried);
-    faults_.NoteJump();
+    parts_.gateway.Skip(duration - hurried);
+    parts_.faults.NoteJump();
     RMQ_TRY(ctx.SleepFor(kTimeToNoticeJump));
   }
-  RMQ_TRY(faults_.AwaitLeaders(ctx));
+  RMQ_TRY(parts_.faults.AwaitLeaders(ctx));
   return fmt::format("the cluster is {} s ahead", InSeconds(advanced_));
 }
 

@@ -1,6 +1,6 @@
-// The HTTP API by which a test asks for faults, moves time, and reads the report. It runs inside
-// the simulation, so its requests are recorded like any client's. SERVE-6;
-// docs/testing-applications.md lists the routes.
+// The HTTP API by which a test asks for faults, moves time, resets the cluster, and reads the
+// report. It runs inside the simulation, so its requests are recorded like any client's. SERVE-6;
+// docs/serve-reference.md lists the routes.
 #pragma once
 
 #include <functional>
@@ -14,9 +14,15 @@ namespace rmq::simtest {
 
 class ControlApi {
  public:
-  ControlApi(ServedFaults& faults, FaultLog& log, Gateway& gateway,
-             std::function<ServedReport()> report)
-      : faults_(faults), log_(log), gateway_(gateway), report_(std::move(report)) {}
+  struct Parts {
+    ServedFaults& faults;
+    FaultLog& log;
+    Gateway& gateway;
+    Backlog& backlog;
+    std::function<ServedReport()> report;
+    std::function<Result<void>(Context&)> empty_cluster;  // and the report
+  };
+  explicit ControlApi(Parts parts) : parts_(std::move(parts)) {}
 
   // Each answer is a JSON object. That of a refusal has the field "error".
   http::Response Handle(Context& ctx, const http::Request& request);
@@ -25,11 +31,10 @@ class ControlApi {
   Result<std::string> InjectFault(Context& ctx, FaultKind kind, const http::Request& request);
   Result<std::string> Heal(Context& ctx, const http::Request& request);
   Result<std::string> Advance(Context& ctx, const http::Request& request);
+  Result<std::string> Wait(Context& ctx, const http::Request& request);
+  Result<std::string> Reset(Context& ctx, const http::Request& request);
 
-  ServedFaults& faults_;
-  FaultLog& log_;
-  Gateway& gateway_;
-  const std::function<ServedReport()> report_;
+  const Parts parts_;
   nanoseconds advanced_{0};
   runtime::Mutex one_change_;  // A fault or a jump of time would keep a heal from its deadline.
 };

@@ -32,10 +32,12 @@ struct Fault {
   nanoseconds lasts{0};
   int broker = -1;  // -1: it does not concern one group alone
 
-  // A lost ack concerns its own messages alone.
+  // The faults of messages concern their own messages alone, unless they end connections.
   [[nodiscard]] bool Disturbs(const Path& path) const {
     if (kind == FaultKind::kKillProxy) return path.has_proxy;
-    return kind != FaultKind::kLoseAck && (broker < 0 || broker == path.broker);
+    const bool is_general = !WaitsForRequest(kind) || kind == FaultKind::kLoseSendAnswer ||
+                            kind == FaultKind::kKillApplication;
+    return is_general && (broker < 0 || broker == path.broker);
   }
 
   // "fault 3 (kill-leader, broker-a-1, at 21.500 s)"
@@ -53,7 +55,7 @@ class FaultLog {
 
   // Returns its number.
   int Add(FaultKind kind, std::string on, nanoseconds lasts = {}, int broker = -1) {
-    const int number = static_cast<int>(faults_.size()) + 1;
+    const int number = ++last_number_;
     faults_.push_back({number, kind, std::move(on), sim_.Now(), lasts, broker});
     // The timeline reads this form.
     RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}{}", NameOf(kind),
@@ -70,12 +72,15 @@ class FaultLog {
     });
     return last == faults_.rend() ? 0 : last->number;
   }
+  // The numbers go on rising.
+  void Clear() { faults_.clear(); }
   [[nodiscard]] const std::vector<Fault>& all() const { return faults_; }
 
  private:
   sim::Simulation& sim_;
   const std::function<void(const Fault&)> watcher_;
   std::vector<Fault> faults_;
+  int last_number_ = 0;
 };
 
 }  // namespace rmq::simtest

@@ -90,7 +90,7 @@ void LiveClients::Poll(nanoseconds timeout) {
   polled_at_ = Clock::now();
 
   auto next = watched.begin();
-  if ((next++)->revents != 0 && parts_.command.RunShouldEnd()) {
+  if (((next++)->revents != 0 || parts_.command.needs_care()) && parts_.command.RunShouldEnd()) {
     stops_at_ = std::min(stops_at_, polled_at_ + kTimeToDrain);
   }
   for (const ListeningPort& port : parts_.ports) {

@@ -41,6 +41,7 @@ class LiveClients final : public Clients {
   void Write(uint32_t connection, std::string_view bytes) override;
   void Close(uint32_t connection, bool reset) override;
   void Hold(uint32_t connection, bool held) override;
+  void KillApplication() override { parts_.command.KillApplication(); }
   void GetAhead(nanoseconds duration) override;
 
   // Why a limit has ended the run; empty if none has.

@@ -38,11 +38,32 @@ struct MessageReport {
   FindingList stored_without_answer{"storedWithoutAnswer", "stored, though no send got SEND_OK"};
   FindingList never_delivered{"neverDelivered", "stored and never delivered"};
   FindingList lost{"lost", "acknowledged and lost"};
+  FindingList dropped{"dropped", "dropped before they reached their topic"};
+  FindingList open_transactions{"openTransactions", "open transactions"};
+  FindingList waiting_timers{"waitingTimers", "waiting timers"};
+  FindingList rolled_back_after_commit{"rolledBackAfterCommit",
+                                       "committed by the producer, and rolled back by its checker"};
+  FindingList committed_after_rollback{"committedAfterRollback",
+                                       "rolled back by the producer, and committed by its checker"};
+  FindingList acknowledged_before_kill{"acknowledgedBeforeKill",
+                                       "acknowledged just before the application was killed"};
+  FindingList reordered{"reordered", "delivered after a later message"};
 
-  [[nodiscard]] std::array<const FindingList*, 7> lists() const {
-    return {&stored_twice, &delivered_twice,       &never_acknowledged,
-            &dead,         &stored_without_answer, &never_delivered,
-            &lost};
+  [[nodiscard]] auto lists() const {
+    return std::array{&stored_twice,
+                      &delivered_twice,
+                      &reordered,
+                      &acknowledged_before_kill,
+                      &never_acknowledged,
+                      &dead,
+                      &stored_without_answer,
+                      &never_delivered,
+                      &waiting_timers,
+                      &open_transactions,
+                      &rolled_back_after_commit,
+                      &committed_after_rollback,
+                      &dropped,
+                      &lost};
   }
 };
 

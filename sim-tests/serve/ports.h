@@ -1,7 +1,8 @@
-// The real sockets on 127.0.0.1 at which a served cluster listens. SERVE-3.
+// The real sockets at which a served cluster listens. SERVE-3.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/result.h"
@@ -16,7 +17,8 @@ struct ListeningPort {
 };
 
 // Listens at Apache's ports, or at free ones where those are taken, and writes them into `setup`.
-// kUnavailable: there is no free port.
-Result<std::vector<ListeningPort>> ListenAtPorts(ServedSetup& setup);
+// kInvalidArgument: `address` is no IPv4 address. kUnavailable: it is not one of this machine, or
+// there is no free port.
+Result<std::vector<ListeningPort>> ListenAtPorts(const std::string& address, ServedSetup& setup);
 
 }  // namespace rmq::simtest

@@ -15,14 +15,14 @@ namespace {
 using wire::RemotingCommand;
 using wire::RequestCode;
 
-class ForgedBroker {
+class ForgedBroker final : private TapLink {
  public:
   explicit ForgedBroker(sim::Simulation& sim)
       : cluster_(sim, oracle_, {.name_servers = 1, .brokers = 1}),
         faults_(sim, {}),
         ledger_(cluster_, faults_),
         traffic_{ledger_, faults_, cluster_},
-        watch_(traffic_, {}) {}
+        watch_(traffic_, {}, *this) {}
 
   void WriteLog(const std::string& records) {
     cluster_.broker_machine(0).disk().WriteFile(cluster_.LogOf(0).PathOf(0), records);
@@ -34,11 +34,17 @@ class ForgedBroker {
     RemotingCommand answer = wire::MakeResponse(request, wire::ResponseCode::kSuccess);
     answer.body = Bytes::Copy(body);
     for (const auto& [name, value] : fields) answer.ext_fields.Set(name, value);
-    watch_.Answered(answer, /*is_lost=*/false);
+    watch_.Answered(answer);
   }
-  void Acknowledge(std::string_view id, std::string_view body, int64_t log_offset) {
+  void Acknowledge(std::string_view id, std::string_view body, int64_t log_offset,
+                   std::string_view keys = {}) {
     const wire::OffsetMessageId place{.physical_offset = CommitLogOffset{log_offset}};
-    Exchange(SendRequest(id, body), {}, {{"msgId", place.ToString()}});
+    Exchange(SendRequest(id, body, keys), {}, {{"msgId", place.ToString()}});
+  }
+  void Refuse(RemotingCommand send) {
+    watch_.Requested(send);
+    RemotingCommand answer = wire::MakeResponse(send, wire::ResponseCode::kSystemBusy);
+    watch_.Answered(answer);
   }
   void Pull(const std::string& records, int64_t next) {
     Exchange(PullRequest(0), records, {{"nextBeginOffset", fmt::to_string(next)}});
@@ -58,9 +64,17 @@ class ForgedBroker {
   MessageReport Report() {
     return ReportOn(ledger_, ledger_.ReadLogs(/*is_at_rest=*/true), faults_);
   }
-  Traffic& traffic() { return traffic_; }
+  std::deque<Trap>& ack_traps() { return traffic_.message_faults.traps(FaultKind::kLoseAck); }
 
  private:
+  // No fault of these tests adds a frame.
+  void ToServer(const RemotingCommand& /*request*/) override { ADD_FAILURE(); }
+  void Ask(RemotingCommand /*request*/, Responded /*responded*/) override { ADD_FAILURE(); }
+  void ToClient(const RemotingCommand& /*response*/) override { ADD_FAILURE(); }
+  void Later(nanoseconds /*delay*/, UniqueFunction<void()> /*function*/) override { ADD_FAILURE(); }
+  void Break() override { ADD_FAILURE(); }
+  [[nodiscard]] bool is_broken() const override { return false; }
+
   Oracle oracle_;
   Cluster cluster_;
   FaultLog faults_;
@@ -95,7 +109,7 @@ SIM_TEST(RequestWatch, LosesOneAckAndNamesThatAsTheCauseOfTheNextDelivery) {
   const std::string record = StoredRecord("A", "one", 0, 0);
   broker.WriteLog(record);
   broker.Acknowledge("A", "one", 0);
-  broker.traffic().ack_traps = {{.topic = "other"}, {.topic = kServedTopic}};
+  broker.ack_traps() = {{.topic = "other"}, {.topic = kServedTopic}};
   broker.Pop(record);
   EXPECT_EQ(broker.Request(ForgedBroker::Ack()), RequestWatch::Fate::kDropped);
   EXPECT_EQ(broker.Report().never_acknowledged.findings.at(0).reason.fault, 1);
@@ -111,7 +125,7 @@ SIM_TEST(RequestWatch, LosesOneAckAndNamesThatAsTheCauseOfTheNextDelivery) {
 SIM_TEST(RequestWatch, LosesTheCommitsOfAQueueForAWhile) {
   ForgedBroker broker(sim);
   broker.Request(SendRequest("A", "one"));
-  broker.traffic().ack_traps = {{.lasts = seconds(5)}};
+  broker.ack_traps() = {{.lasts = seconds(5)}};
   broker.Pull(StoredRecord("A", "one", 0, 0), 1);
   EXPECT_EQ(broker.Request(CommitRequest(0)), RequestWatch::Fate::kPasses);
   EXPECT_EQ(broker.Request(CommitRequest(1)), RequestWatch::Fate::kDropped);
@@ -120,12 +134,18 @@ SIM_TEST(RequestWatch, LosesTheCommitsOfAQueueForAWhile) {
   EXPECT_EQ(broker.Request(CommitRequest(1)), RequestWatch::Fate::kPasses);
 }
 
-SIM_TEST(RequestWatch, TakesEqualKeysAndBodiesForOneMessage) {
+// SERVE-9.
+SIM_TEST(RequestWatch, TakesANewIdForARepeatOnlyAfterASendThatFailed) {
   ForgedBroker broker(sim);
-  broker.Request(SendRequest("A", "one", "order-7"));
-  broker.Request(SendRequest("B", "one", "order-7"));
+  broker.Refuse(SendRequest("A", "one", "order-7"));
+  EXPECT_EQ(broker.Report().dropped.findings.size(), 1U);
+  broker.Acknowledge("B", "one", 0, "order-7");
   EXPECT_EQ(broker.Report().sent, 1U);
-  broker.Request(SendRequest("C", "two", "order-7"));
+  EXPECT_EQ(broker.Report().dropped.findings.size(), 0U);
+
+  broker.Acknowledge("C", "one", 200, "order-7");
+  EXPECT_EQ(broker.Report().sent, 2U);
+  broker.Request(SendRequest("D", "one"));
   broker.Request(SendRequest("D", "one"));
   broker.Request(SendRequest("D", "two"));
   EXPECT_EQ(broker.Report().sent, 4U);

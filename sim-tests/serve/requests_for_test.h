@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "wire/checksum.h"
+#include "wire/client_headers.h"
 #include "wire/message.h"
 #include "wire/offset_headers.h"
 #include "wire/pull_headers.h"
@@ -64,6 +65,12 @@ inline wire::RemotingCommand CommitRequest(int64_t offset) {
       wire::RequestCode::kUpdateConsumerOffset,
       wire::UpdateConsumerOffsetRequestHeader{
           .consumer_group = kServedGroup, .topic = kServedTopic, .commit_offset = offset});
+}
+
+inline wire::RemotingCommand LeaveRequest() {
+  return wire::MakeRequest(
+      wire::RequestCode::kUnregisterClient,
+      wire::UnregisterClientRequestHeader{.client_id = "one", .consumer_group = kServedGroup});
 }
 
 }  // namespace rmq::simtest

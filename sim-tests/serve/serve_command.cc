@@ -1,20 +1,17 @@
 #include "serve/serve_command.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <set>
 
-#include "base/text.h"
 #include "replay/commands.h"
 #include "replay/trial.h"
 #include "serve/live_clients.h"
 #include "serve/recorded_commands.h"
+#include "serve/serve_options.h"
 #include "serve/served_run.h"
 
 namespace rmq::simtest {
@@ -22,115 +19,42 @@ namespace {
 
 constexpr int kWrongCommand = 2;
 constexpr int kEndedByLimit = 3;
+constexpr int kHasChosenFindings = 4;
 constexpr seconds kNoticeableLag{1};
 
-struct ServeOptions {
-  ServedSetup setup;
-  ServeLimits limits;
-  std::string record;
-  std::optional<std::string> json;
-  std::optional<std::string> certificate;
-  std::optional<std::vector<std::string>> command;
-};
-
-std::vector<FaultKind> TakeFaults(Arguments& arguments) {
-  const auto names = RandomFaultNames();
-  const std::string list = arguments.Take("faults").value_or("default");
-  std::set<FaultKind> kinds;
-  std::string_view rest = list;
-  do {
-    const std::string_view name = TakePart(rest, ',');
-    for (size_t i = 0; i < names.size(); ++i) {
-      const auto kind = static_cast<FaultKind>(i);
-      const bool is_default = kind != FaultKind::kFillDisk && kind != FaultKind::kPowerCut;
-      if (name == NameOf(kind) || name == "all" || (name == "default" && is_default)) {
-        kinds.insert(kind);
-      }
-    }
-    if (std::ranges::count(names, name) == 0 && name != "all" && name != "default" &&
-        name != "none") {
-      arguments.Refuse("faults", fmt::format("{}: no such kind; there are default, all, none, {}",
-                                             name, fmt::join(names, ", ")));
-    }
-  } while (!rest.empty());
-  return {kinds.begin(), kinds.end()};
-}
-
-uint64_t TakeBetween(Arguments& arguments, const std::string& name, uint64_t otherwise,
-                     uint64_t most) {
-  const uint64_t number = arguments.TakeNumber(name, otherwise);
-  if (number < 1 || number > most) arguments.Refuse(name, fmt::format("{}: 1 to {}", number, most));
-  return number;
-}
-
-ServedSetup TakeSetup(Arguments& arguments) {
-  ServedSetup setup;
-  setup.seed = static_cast<int64_t>(arguments.TakeNumber("seed", 1));
-  setup.groups = static_cast<int32_t>(TakeBetween(arguments, "groups", 1, kMostGroups));
-  constexpr auto kModes = JsonNames(Replication{});
-  const std::string mode = arguments.Take("replication").value_or("dledger");
-  if (const auto* const named = std::ranges::find(kModes, mode); named != kModes.end()) {
-    setup.replication = static_cast<Replication>(named - kModes.begin());
-  } else {
-    arguments.Refuse("replication", fmt::format("{}: there are {}", mode, fmt::join(kModes, ", ")));
-  }
-  setup.faults = TakeFaults(arguments);
-  setup.fault_interval_ms = arguments.TakeSeconds("fault-interval", "10") / milliseconds(1);
-  if (setup.fault_interval_ms < 100) arguments.Refuse("fault-interval", "is 0.1 s at least");
-  for (const std::string& line : arguments.TakeAll("broker-key")) {
-    std::string_view value = line;
-    const std::string key(TakePart(value, '='));
-    if (key.empty() || !line.contains('=')) arguments.Refuse("broker-key", line + ": KEY=VALUE");
-    setup.broker_keys[key] = value;
-  }
-  if (const Result<void> checked = CheckBrokerKeys(setup); !checked.has_value()) {
-    constexpr std::string_view kSource = "the command line: ";
-    std::string_view why = checked.error().message();
-    if (why.starts_with(kSource)) why.remove_prefix(kSource.size());
-    arguments.Refuse("broker-key", why);
-  }
-  return setup;
-}
-
-ServeOptions TakeOptions(Arguments& arguments) {
-  constexpr uint64_t kMostMib = 1 << 20;
-  ServeOptions options{.setup = TakeSetup(arguments)};
-  for (const auto& [name, bytes] : {std::pair("max-memory", &options.limits.memory_bytes),
-                                    std::pair("max-recording", &options.limits.recording_bytes)}) {
-    *bytes = TakeBetween(arguments, name, *bytes >> 20U, kMostMib) << 20U;
-  }
-  const auto take_path = [&](const std::string& name) {
-    auto path = arguments.Take(name);
-    if (path == "") arguments.Refuse(name, "needs a file");
-    return path;
-  };
-  options.record = take_path("record").value_or(
-      fmt::format("served-{}.run", static_cast<uint64_t>(options.setup.seed)));
-  options.json = take_path("json");
-  options.certificate = take_path("certificate");
-  options.command = arguments.TakeCommand();
-  if (options.command.has_value() && options.command->empty()) {
-    arguments.Refuse("", "needs a command behind it");
-  }
-  return options;
-}
-
-UserCommand::Variables VariablesOf(const ServedSetup& setup) {
-  return {{"NAMESRV_ADDR", fmt::format("127.0.0.1:{}", setup.name_server_port)},
-          {"ROCKETMQ_ENDPOINTS", fmt::format("127.0.0.1:{}", setup.grpc_port)},
-          {"RMQ_SIM_URL", fmt::format("http://127.0.0.1:{}", setup.control_port)}};
+Variables VariablesOf(const ServedSetup& setup) {
+  return {{"NAMESRV_ADDR", fmt::format("{}:{}", setup.host, setup.name_server_port)},
+          {"ROCKETMQ_ENDPOINTS", fmt::format("{}:{}", setup.host, setup.grpc_port)},
+          {"RMQ_SIM_URL", fmt::format("http://{}:{}", setup.host, setup.control_port)}};
 }
 
 void Announce(const ServeOptions& options) {
   const ServedSetup& setup = options.setup;
   fmt::print(stderr,
-             "rmq-sim: seed {} serves: NameServer 127.0.0.1:{}, gRPC 127.0.0.1:{}, faults "
-             "http://127.0.0.1:{}\n",
-             static_cast<uint64_t>(setup.seed), setup.name_server_port, setup.grpc_port,
+             "rmq-sim: seed {0} serves: NameServer {1}:{2}, gRPC {1}:{3}, faults http://{1}:{4}\n",
+             static_cast<uint64_t>(setup.seed), setup.host, setup.name_server_port, setup.grpc_port,
              setup.control_port);
+  if (!options.listen.starts_with("127.")) {
+    fmt::print(stderr, "rmq-sim: the ports at {} have no access control\n", options.listen);
+  }
   if (options.command.has_value()) return;
   for (const auto& [name, value] : VariablesOf(setup)) fmt::print("{}={}\n", name, value);
   std::fflush(stdout);
+}
+
+// Prints each list of --fail-on that has a finding.
+bool HasChosenFindings(const ServeOptions& options, const ServedReport& report) {
+  bool has_one = false;
+  for (const FindingList* list : report.messages.lists()) {
+    const auto earlier = report.before_resets.find(list->name);
+    const size_t before = earlier == report.before_resets.end() ? 0 : earlier->second;
+    if (!options.fail_on.contains(list->name) || before + list->findings.size() == 0) continue;
+    has_one = true;
+    fmt::print(stderr, "rmq-sim: FAILED: --fail-on {}: the report lists {}{}\n", list->name,
+               list->findings.size(),
+               before == 0 ? "" : fmt::format(", and listed {} before a reset", before));
+  }
+  return has_one;
 }
 
 // For the handler of a server's death, which takes the whole process along.
@@ -177,14 +101,16 @@ int Conclude(const ServeOptions& options, const ServedReport& report, const Live
     fmt::print(stderr, "rmq-sim: the run was ended early: {}\n", clients.reached_limit());
     return kEndedByLimit;
   }
+  const bool has_findings = HasChosenFindings(options, report);
   if (command_code != 0) return command_code;
-  return !report.run.ok() ? 1 : saved.has_value() ? 0 : kWrongCommand;
+  if (!report.run.ok()) return 1;
+  return has_findings ? kHasChosenFindings : saved.has_value() ? 0 : kWrongCommand;
 }
 
 }  // namespace
 
 int Serve(Arguments& arguments) {
-  ServeOptions options = TakeOptions(arguments);
+  ServeOptions options = TakeServeOptions(arguments);
   StderrSink sink;
   ServedRunOptions run = TellingOnStderr();
   TakeLog(arguments, sink, run.observers);
@@ -196,7 +122,7 @@ int Serve(Arguments& arguments) {
     const Result<void> emptied = path.has_value() ? WriteWhole(*path, "") : Result<void>();
     if (!emptied.has_value()) return PrintRefusal(emptied.error().message());
   }
-  auto ports = ListenAtPorts(options.setup);
+  auto ports = ListenAtPorts(options.listen, options.setup);
   if (!ports.has_value()) return PrintRefusal(ports.error().message());
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   const auto whole_ms = std::chrono::floor<milliseconds>(wall);
@@ -205,7 +131,7 @@ int Serve(Arguments& arguments) {
   auto recording = RecordingWriter::Create(options.record, options.setup);
   if (!recording.has_value()) return PrintRefusal(recording.error().message());
 
-  UserCommand command(options.command.value_or(std::vector<std::string>()));
+  UserCommand command(options.command.value_or(std::vector<std::string>()), options.application);
   const auto ready = [&](std::string_view certificate) {
     if (options.certificate.has_value()) {
       const Result<void> written = WriteWhole(*options.certificate, certificate);

@@ -1,4 +1,4 @@
-// `rmq-sim serve`: its flags, and a served run with real clients. docs/testing-applications.md.
+// `rmq-sim serve`: its flags, and a served run with real clients. docs/serve-reference.md.
 #pragma once
 
 #include "arguments.h"

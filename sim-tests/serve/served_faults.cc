@@ -9,6 +9,8 @@
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/occasions.h"
+#include "serve/consumer_watch.h"
+#include "serve/housekeeping.h"
 
 namespace rmq::simtest {
 namespace {
@@ -22,10 +24,13 @@ constexpr milliseconds kLongestRandomFault{4000};
 // A short test meets a lost answer, too.
 constexpr uint64_t kMostSkippedRequests = 10;
 constexpr size_t kMostTraps = 1000;
-
-bool WaitsForRequest(FaultKind kind) {
-  return kind == FaultKind::kLoseSendAnswer || kind == FaultKind::kLoseAck;
-}
+// Apache's producers look for a new route so often.
+constexpr seconds kTimeForProducers{30};
+constexpr milliseconds kLookForKills{100};
+// An application may take long to start, and the first kills find the bug.
+constexpr seconds kTimeBetweenKills{60};
+constexpr seconds kTimeToAcknowledge{3};
+constexpr seconds kLongestPop{60};
 
 nanoseconds DrawLength(sim::Draws& draws, uint64_t object) {
   return milliseconds(draws.Between("serve: a fault lasts", object, kShortestRandomFault.count(),
@@ -35,34 +40,55 @@ nanoseconds DrawLength(sim::Draws& draws, uint64_t object) {
 }  // namespace
 
 ServedFaults::ServedFaults(Traffic& traffic, Fleet& proxies, sim::Machine& clients,
-                           client::ClientInstance& admin)
+                           client::ClientInstance& admin, Backlog& backlog,
+                           const ServedSetup& setup)
     : traffic_(traffic),
       cluster_(traffic.cluster),
       sim_(cluster_.sim()),
       proxies_(proxies),
       clients_(clients),
-      admin_(admin) {}
+      admin_(admin),
+      backlog_(backlog),
+      setup_(setup) {}
 
-void ServedFaults::Start(Context& ctx, const ServedSetup& setup) {
+void ServedFaults::Start(Context& ctx) {
+  StartRandomFaults(ctx);
+  ctx.executor().Spawn(gate_, "supervisor", [this](Context& own) { Supervise(own); });
+  if (setup_.has_application) {
+    ctx.executor().Spawn(gate_, "after kills", [this](Context& own) { ReleaseAfterKills(own); });
+  }
+}
+
+void ServedFaults::StartRandomFaults(Context& ctx) {
+  traffic_.message_faults.Start(setup_);
+  traffic_.application_returned_at = ctx.Now();
+  random_faults_.emplace();
   const auto until_healed = [&](auto strike) {
-    ctx.executor().Spawn(gate_, "random faults", [this, strike](Context& own) {
-      Context random = own.WithCancellation(no_random_faults_);
-      static_cast<void>(strike(random));
-    });
+    ctx.executor().Spawn(*random_faults_, "random faults",
+                         [strike](Context& own) { static_cast<void>(strike(own)); });
   };
-  const milliseconds interval(setup.fault_interval_ms);
+  const milliseconds interval(setup_.fault_interval_ms);
   std::vector<FaultKind> of_machines;
-  for (const FaultKind kind : setup.faults) {
-    if (WaitsForRequest(kind)) {
+  for (const FaultKind kind : setup_.faults) {
+    if (kind == FaultKind::kLoseSendAnswer || kind == FaultKind::kLoseAck) {
       until_healed([=, this](Context& own) { return SetTraps(own, kind, interval / 2); });
-    } else {
+    } else if (!WaitsForRequest(kind) || kind == FaultKind::kKillApplication) {
       of_machines.push_back(kind);
     }
   }
   if (!of_machines.empty()) {
     until_healed([=, this](Context& own) { return StrikeMachines(own, of_machines, interval); });
   }
-  ctx.executor().Spawn(gate_, "supervisor", [this](Context& own) { Supervise(own); });
+}
+
+// SERVE-24. By then the connections of the application have ended, and it does not run yet.
+void ServedFaults::ReleaseAfterKills(Context& ctx) {
+  for (Tick released = kNever; ctx.SleepFor(kLookForKills).has_value();) {
+    if (released == traffic_.application_killed_at) continue;
+    released = traffic_.application_killed_at;
+    if (!ctx.SleepUntil(released + kApplicationRestartPause).has_value()) return;
+    ReleaseWhatApplicationHeld(ctx, traffic_, admin_);
+  }
 }
 
 // A broker ends by itself when its store fails on a full disk.
@@ -71,6 +97,8 @@ void ServedFaults::Supervise(Context& ctx) {
     for (int node = 0; node < cluster_.node_count(); ++node) {
       if (!struck_.contains(node)) cluster_.StartBroker(node);
     }
+    std::erase_if(traffic_.held_pops,
+                  [&](const auto& pop) { return pop.second.began + kLongestPop < ctx.Now(); });
   }
 }
 
@@ -89,8 +117,33 @@ Result<void> ServedFaults::StrikeMachines(Context& ctx, const std::vector<FaultK
     request.on = Cluster::BrokerName(
         static_cast<int>(draws.Draw("serve: group of a fault", sim::kNoObject,
                                     static_cast<uint64_t>(cluster_.broker_count()))));
-    if (Inject(ctx, request).has_value()) RMQ_TRY(ctx.SleepFor(request.lasts));
+    RMQ_TRY(backlog_.AwaitPresent(ctx));
+    if (!MayStrikeAtRandom(request.kind) || !Inject(ctx, request).has_value()) continue;
+    if (request.kind == FaultKind::kKillApplication) continue;
+    const Tick began = ctx.Now();
+    RMQ_TRY(ctx.SleepFor(request.lasts));
+    const uint64_t answered = traffic_.answered_sends;
+    // SERVE-25. An election may outlast the fault.
+    static_cast<void>(AwaitLeaders(ctx));
+    const Tick ended = ctx.Now();
+    RMQ_TRY(ctx.SleepFor(kTimeToAcknowledge));
+    ReleaseLostPops(ctx, traffic_, admin_, began + -2 * kLongestHold, ended);
+    // A producer that has not found its way back has messages that no broker knows of.
+    for (const Tick until = ctx.Now() + kTimeForProducers;
+         traffic_.answered_sends == answered && ctx.Now() < until;) {
+      RMQ_TRY(ctx.SleepFor(kLookAgain));
+    }
   }
+}
+
+// SERVE-25. Python's producer gets no transaction check for five minutes after the proxy's restart.
+bool ServedFaults::MayStrikeAtRandom(FaultKind kind) const {
+  if (kind == FaultKind::kKillApplication) {
+    return traffic_.message_faults.traps(kind).empty() &&
+           traffic_.Now() >= traffic_.application_returned_at + kTimeBetweenKills;
+  }
+  return kind != FaultKind::kKillProxy || !traffic_.has_python_producer ||
+         traffic_.ledger.halves().empty();
 }
 
 Result<void> ServedFaults::SetTraps(Context& ctx, FaultKind kind, nanoseconds interval) {
@@ -109,26 +162,31 @@ Result<void> ServedFaults::SetTraps(Context& ctx, FaultKind kind, nanoseconds in
     }
     RMQ_TRY(ctx.SleepFor(interval / 2 +
                          DrawPause(draws, "serve: pause between traps", object, interval / 2)));
+    RMQ_TRY(backlog_.AwaitPresent(ctx));
   }
 }
 
-std::deque<Trap>& ServedFaults::TrapsOf(FaultKind kind) {
-  return kind == FaultKind::kLoseAck ? traffic_.ack_traps : traffic_.send_traps;
-}
-
 Result<std::string> ServedFaults::SetTrap(FaultKind kind, Trap trap) {
+  using enum FaultKind;
+  if (kind == kKillApplication && !setup_.has_application) {
+    return Fail(ErrorCode::kUnavailable, "the run has no --application");
+  }
   if (TrapsOf(kind).size() >= kMostTraps) {
     return Fail(ErrorCode::kResourceExhausted,
                 fmt::format("{} such faults wait for a request already", kMostTraps));
   }
   TrapsOf(kind).push_back(std::move(trap));
   return fmt::format("{} waits for the next {}", NameOf(kind),
-                     kind == FaultKind::kLoseAck ? "ack" : "send");
+                     kind == kLoseAck || kind == kKillApplication ? "ack"
+                     : kind == kLoseCommit                        ? "commit or rollback"
+                     : kind == kReorder                           ? "delivery"
+                                                                  : "send");
 }
 
 Result<std::string> ServedFaults::Inject(Context& ctx, const FaultRequest& request) {
   const FaultKind kind = request.kind;
   if (WaitsForRequest(kind)) return SetTrap(kind, {.topic = request.topic, .lasts = request.lasts});
+  has_settled_ = false;
   if (kind == FaultKind::kKillProxy) return KillProxy(ctx, request.lasts);
   RMQ_TRY(const std::vector<int> nodes, NodesNamed(ctx, request.on));
   std::vector<std::string> names;
@@ -202,18 +260,26 @@ sim::Simulation::Machines ServedFaults::AllBut(int node) const {
   return others;
 }
 
-void ServedFaults::Heal(Context& ctx) {
-  no_random_faults_.Cancel();
-  traffic_.send_traps.clear();
-  traffic_.ack_traps.clear();
+void ServedFaults::EndFaults(Context& ctx) {
+  if (random_faults_.has_value()) random_faults_->Close(ctx);
+  traffic_.message_faults.Heal();
   traffic_.lost_commits.clear();
-  // An ended Context would make each wait below a busy loop.
-  Context whole = ctx.WithoutEnd();
   while (running_faults_ > 0) {
     healed_.NotifyAll();
-    static_cast<void>(whole.SleepFor(kLookAgain));
+    static_cast<void>(ctx.SleepFor(kLookAgain));
   }
-  AwaitSettled(whole);
+}
+
+void ServedFaults::Heal(Context& ctx) {
+  has_settled_ = false;
+  HealQuickly(ctx);
+}
+
+void ServedFaults::HealQuickly(Context& ctx) {
+  // An ended Context would make each wait a busy loop.
+  Context whole = ctx.WithoutEnd();
+  EndFaults(whole);
+  if (!has_settled_) AwaitSettled(whole);
 }
 
 // The polls stay frequent, because a fault may come at any time.
@@ -222,9 +288,11 @@ void ServedFaults::AwaitSettled(Context& ctx) {
   for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
     if (BrokerGroup* group = cluster_.group(broker)) group->PollRarely(false);
   }
+  has_settled_ = true;
 }
 
 void ServedFaults::NoteJump() {
+  has_settled_ = false;
   for (int node = 0; node < cluster_.node_count(); ++node) {
     cluster_.broker_machine(node).NoteFault(cluster_.sim().Now());
   }

@@ -27,8 +27,9 @@ std::string FindingLines(const Finding& finding, const std::vector<Fault>& fault
   if (!finding.group.empty()) text += fmt::format(", group {}", finding.group);
   if (finding.count > 1) text += fmt::format(", {} times", finding.count);
   text += fmt::format("\n    {}", finding.reason.text);
-  if (finding.reason.fault != 0) {
-    text += ", after " + faults.at(static_cast<size_t>(finding.reason.fault) - 1).ToString();
+  const auto fault = std::ranges::lower_bound(faults, finding.reason.fault, {}, &Fault::number);
+  if (fault != faults.end() && fault->number == finding.reason.fault) {
+    text += ", after " + fault->ToString();
   }
   return text + "\n";
 }

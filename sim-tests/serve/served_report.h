@@ -1,6 +1,7 @@
 // The report of a served run, for people and as JSON. SERVE-13.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ struct ServedReport {
   bool was_ready = false;
   std::vector<Fault> faults;
   MessageReport messages;
+  // How many findings the resets have taken from each list.
+  std::map<std::string_view, size_t> before_resets;
 
   // The first few findings of each list, the violations, and a summary.
   [[nodiscard]] std::string ToText() const;

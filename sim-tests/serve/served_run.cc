@@ -13,13 +13,14 @@
 #include "harness/cluster/simulated_tls.h"
 #include "harness/model/model.h"
 #include "proxy/proxy.h"
-#include "serve/broker_tap.h"
 #include "serve/control_api.h"
+#include "serve/housekeeping.h"
+#include "serve/request_watch.h"
+#include "serve/route_watch.h"
 
 namespace rmq::simtest {
 namespace {
 
-constexpr const char* kClusterName = "DefaultCluster";
 constexpr seconds kTimeToEqualLogs{30};
 constexpr seconds kTimeToStop{120};
 // Longer than any run with its jumps of time.
@@ -27,7 +28,7 @@ constexpr hours kForEver = 2 * kLongestAdvance;
 
 // The checks rely on these. SERVE-12.
 KeyValues FixedKeys() {
-  return {{"brokerClusterName", kClusterName},
+  return {{"brokerClusterName", kServedClusterName},
           {"mappedFileSizeCommitLog", fmt::to_string(16 << 20)},
           {"fileReservedTime", fmt::to_string(kForEver.count())},
           {"cleanFileForciblyEnable", "false"},
@@ -57,6 +58,9 @@ ClusterOptions ClusterOf(const ServedSetup& setup) {
   options.broker_keys = {{"defaultTopicQueueNums", "8"},
                          {"mappedFileSizeConsumeQueue", "600000"},
                          {"cleanResourceInterval", fmt::to_string(kDiskCheckInterval.count())},
+                         // SERVE-21. All checks together take as long as by default.
+                         {"transactionCheckInterval", "3000"},
+                         {"transactionCheckMax", "150"},
                          {"channelExpiredTimeout", for_ever_ms},
                          {"liteSubscriptionCheckTimeoutMills", for_ever_ms}};
   for (const KeyValues& keys : {IdleKeys(), FixedKeys()}) {
@@ -80,14 +84,19 @@ ClusterOptions ClusterOf(const ServedSetup& setup) {
 }
 
 FleetOptions ProxyOf(const ServedSetup& setup, const Cluster& cluster) {
-  proxy::ProxyConfig config{.name_servers = cluster.name_server_list(), .cluster = kClusterName};
+  proxy::ProxyConfig config{.name_servers = cluster.name_server_list(),
+                            .cluster = kServedClusterName};
   config.grpc_port = setup.grpc_port;
   config.remoting_port = setup.proxy_remoting_port;
-  config.remoting_access_address = fmt::format("127.0.0.1:{}", setup.proxy_remoting_port);
+  config.remoting_access_address = fmt::format("{}:{}", setup.host, setup.proxy_remoting_port);
   config.tls_certificate_path = SimulatedTls::kCertificateFile;
   config.tls_key_path = SimulatedTls::kKeyFile;
   config.worker_count = 1;
   config.auto_create_topics = true;
+  // SERVE-19. Python's client would take five minutes to open its Telemetry stream again.
+  config.grpc_idle_seconds = seconds(kForEver).count();
+  // SERVE-25. Push consumers call at least every 10 s, which renews their leases.
+  config.default_invisible_ms = 20'000;
   return {.machine = "proxy",
           .program = "proxy",
           .count = 1,
@@ -121,7 +130,7 @@ class ServedWorld {
         oracle_(oracle),
         setup_(setup),
         clients_(clients),
-        tls_(sim, {.host = IpAddress::Loopback().ToString(),
+        tls_(sim, {.host = setup.host,
                    .encrypts_all = false,
                    .decorate = std::bind_front(&ServedWorld::Tap, this)}),
         cluster_(sim, oracle, ClusterOf(setup)),
@@ -132,6 +141,9 @@ class ServedWorld {
         fault_log_(sim, options.on_fault),
         ledger_(cluster_, fault_log_),
         traffic_{ledger_, fault_log_, cluster_} {
+    model_.LeaveToTap(gateway_.machine().name());
+    model_.LeaveToTap(proxies_.machine(0).name());
+    traffic_.kill_application = [&clients] { clients.KillApplication(); };
     for (const int32_t port : {setup.grpc_port, setup.proxy_remoting_port}) {
       sim.network().Publish(static_cast<uint16_t>(port), proxies_.machine(0));
     }
@@ -148,7 +160,9 @@ class ServedWorld {
  private:
   std::unique_ptr<runtime::Stream> Tap(sim::Process& process, runtime::Executor& executor,
                                        std::unique_ptr<runtime::Stream> accepted);
-  Input::Kind Serve(Context& ctx, ServedFaults& faults);
+  Input::Kind Serve(Context& ctx, ServedFaults& faults, Backlog& backlog,
+                    client::ClientInstance& admin);
+  Result<void> Empty(Context& ctx, client::ClientInstance& admin);
 
   sim::Simulation& sim_;
   Oracle& oracle_;
@@ -164,6 +178,8 @@ class ServedWorld {
   MessageLedger ledger_;
   Traffic traffic_;
   std::optional<MessageLedger::Stored> checked_logs_;
+  std::map<std::string_view, size_t> before_resets_;
+  uint64_t tapped_pipes_ = uint64_t{1} << 62U;  // The network counts its pipes from 0.
   bool is_ready_ = false;
 };
 
@@ -171,24 +187,43 @@ class ServedWorld {
 std::unique_ptr<runtime::Stream> ServedWorld::Tap(sim::Process& process,
                                                   runtime::Executor& executor,
                                                   std::unique_ptr<runtime::Stream> accepted) {
-  const int node = cluster_.NodeOn(process.machine().name());
+  const std::string& server = process.machine().name();
+  const int node = cluster_.NodeOn(server);
   const IpAddress peer = accepted->peer().ip;
   const bool is_proxy = peer == proxies_.machine(0).ip();
-  if (node < 0 || (!is_proxy && peer != gateway_.machine().ip())) return accepted;
-  return TapBrokerStream(process, executor, std::move(accepted),
-                         RequestWatch(traffic_, {cluster_.BrokerOf(node), is_proxy}));
+  if ((node < 0 && &process.machine() != &cluster_.name_server_machine(0)) ||
+      (!is_proxy && peer != gateway_.machine().ip())) {
+    return accepted;
+  }
+  const auto make_watch = [&](TapLink& link) -> std::unique_ptr<FrameWatch> {
+    if (node < 0) return std::make_unique<RouteWatch>(is_proxy ? "127.0.0.1" : setup_.host);
+    return std::make_unique<RequestWatch>(traffic_, Path{cluster_.BrokerOf(node), is_proxy}, link);
+  };
+  const std::string& caller = (is_proxy ? proxies_.machine(0) : gateway_.machine()).name();
+  tapped_pipes_ += 2;
+  const auto show = [this, server, caller, pipe = tapped_pipes_](bool is_from_server,
+                                                                 std::string_view bytes) {
+    model_.See((is_from_server ? server : caller) + "/tap", is_from_server ? caller : server,
+               pipe + (is_from_server ? 1 : 0), AsBytes(bytes));
+  };
+  return TapStream(process, executor, std::move(accepted), {make_watch, show});
 }
 
 void ServedWorld::Run(Context& ctx) {
   runtime::Gate watching;
   ctx.executor().Spawn(watching, "watch", [this](Context& own) { cluster_.WatchGroups(own); });
   const auto admin = MakeAdminClient(cluster_, sim_.runtime(), "faults");
-  ServedFaults faults(traffic_, proxies_, gateway_.machine(), *admin);
+  Backlog backlog(traffic_, *admin);
+  ServedFaults faults(traffic_, proxies_, gateway_.machine(), *admin, backlog, setup_);
   cluster_.StartAll();
   faults.AwaitSettled(ctx);
-  static_cast<void>(ctx.SleepUntil(Tick{} + kStartUp));
+  if (const auto declared = DeclareTopicsAndGroups(ctx, cluster_, *admin, setup_);
+      !declared.has_value()) {
+    oracle_.Report("I13", declared.error().message());  // That ends the run.
+  }
+  static_cast<void>(ctx.SleepUntil(std::max(Tick{} + kStartUp, ctx.Now() + microseconds(1))));
 
-  const bool checks_all = Serve(ctx, faults) == Input::Kind::kStop;
+  const bool checks_all = Serve(ctx, faults, backlog, *admin) == Input::Kind::kStop;
 
   faults.Heal(ctx);
   faults.Close(ctx);
@@ -202,8 +237,10 @@ void ServedWorld::Run(Context& ctx) {
   if (checks_all) cluster_.StopAll(ctx, kTimeToStop);
 }
 
-Input::Kind ServedWorld::Serve(Context& ctx, ServedFaults& faults) {
-  ControlApi api(faults, fault_log_, gateway_, [this] { return Report(); });
+Input::Kind ServedWorld::Serve(Context& ctx, ServedFaults& faults, Backlog& backlog,
+                               client::ClientInstance& admin) {
+  ControlApi api({faults, fault_log_, gateway_, backlog, [this] { return Report(); },
+                  [&](Context& own) { return Empty(own, admin); }});
   const auto server =
       http::Server::Listen(
           ctx, sim_.runtime(),
@@ -211,7 +248,7 @@ Input::Kind ServedWorld::Serve(Context& ctx, ServedFaults& faults) {
           [&api](Context& own, const http::Request& request) { return api.Handle(own, request); },
           {.idle_timeout = kForEver, .handler_timeout = kForEver})
           .value();
-  faults.Start(ctx, setup_);
+  faults.Start(ctx);
   gateway_.Open();
   is_ready_ = true;
   clients_.Ready(tls_.certificate());
@@ -220,8 +257,18 @@ Input::Kind ServedWorld::Serve(Context& ctx, ServedFaults& faults) {
   return stop;
 }
 
+Result<void> ServedWorld::Empty(Context& ctx, client::ClientInstance& admin) {
+  const MessageReport before = Report().messages;
+  RMQ_TRY(EmptyCluster(ctx, traffic_, admin));
+  for (const FindingList* list : before.lists())
+    before_resets_[list->name] += list->findings.size();
+  fault_log_.Clear();
+  return {};
+}
+
 ServedReport ServedWorld::Report() {
-  ServedReport report{.was_ready = is_ready_, .faults = fault_log_.all()};
+  ServedReport report{
+      .was_ready = is_ready_, .faults = fault_log_.all(), .before_resets = before_resets_};
   report.messages = ReportOn(
       ledger_, checked_logs_.has_value() ? *checked_logs_ : ledger_.ReadLogs(/*is_at_rest=*/false),
       fault_log_);

@@ -5,14 +5,12 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include <deque>
 #include <filesystem>
 #include <fstream>
-#include <set>
 
 #include "base/version.h"
 #include "replay/run_record.h"
-#include "serve/recording_file.h"
+#include "serve/clients_for_test.h"
 #include "serve/requests_for_test.h"
 
 namespace rmq::simtest {
@@ -20,72 +18,6 @@ namespace {
 
 using testing::HasSubstr;
 using testing::StartsWith;
-
-ServedSetup SetupWith(Replication replication, std::vector<FaultKind> faults = {}) {
-  ServedSetup setup{.start_ms = 1'800'000'000'000, .replication = replication};
-  setup.faults = std::move(faults);
-  for (int node = 0; node < setup.members(); ++node)
-    setup.broker_ports.push_back(10911 + 10 * node);
-  return setup;
-}
-
-// Each request has a connection of its own, and comes a while after the one before.
-class ScriptedClients final : public Clients {
- public:
-  // These return the number of the connection.
-  uint32_t Send(uint16_t port, std::string bytes) {
-    inputs_.emplace_back(at_, Input{Input::Kind::kConnect, ++connections_, port, {}});
-    inputs_.emplace_back(at_, Input{Input::Kind::kBytes, connections_, 0, std::move(bytes)});
-    Wait(milliseconds(300));
-    return connections_;
-  }
-  uint32_t Ask(const wire::RemotingCommand& request) {
-    return Send(10911, wire::EncodeFrame(request));
-  }
-  uint32_t Http(std::string_view line, std::string_view headers = {}) {
-    return Send(8090, fmt::format("{} HTTP/1.1\r\nHost: sim\r\n{}\r\n", line, headers));
-  }
-  void Wait(nanoseconds duration) { at_ = at_ + duration; }
-
-  ServedReport Run(const ServedSetup& setup, RecordingWriter* recording = nullptr) {
-    recording_ = recording;
-    inputs_.emplace_back(at_, Input{.kind = Input::Kind::kStop});
-    ServedReport report = RunServed(setup, *this, {});
-    if (recording != nullptr) recording->Finish({report.run.run.hash, report.run.run.steps});
-    return report;
-  }
-  const std::string& answer(uint32_t connection) { return answers_[connection]; }
-  wire::RemotingCommand command(uint32_t connection) {
-    return wire::DecodeFrame(Bytes::Copy(answer(connection))).value();
-  }
-  // Before the run was stopped.
-  [[nodiscard]] bool WasReset(uint32_t connection) const { return reset_.contains(connection); }
-
- private:
-  std::optional<Tick> AwaitInput(sim::Simulation& sim, Tick next_event) override {
-    const Tick at = std::max(inputs_.front().first, sim.Now());
-    return at < next_event ? std::optional(at) : std::nullopt;
-  }
-  Input TakeInput(sim::Simulation& sim) override {
-    Input input = std::move(inputs_.front().second);
-    inputs_.pop_front();
-    if (recording_ != nullptr) recording_->Add(sim, input);
-    return input;
-  }
-  void Write(uint32_t connection, std::string_view bytes) override {
-    answers_[connection] += bytes;
-  }
-  void Close(uint32_t connection, bool reset) override {
-    if (reset && !inputs_.empty()) reset_.insert(connection);
-  }
-
-  Tick at_ = Tick{} + kStartUp;
-  uint32_t connections_ = 0;
-  std::deque<std::pair<Tick, Input>> inputs_;
-  std::map<uint32_t, std::string> answers_;
-  std::set<uint32_t> reset_;
-  RecordingWriter* recording_ = nullptr;
-};
 
 // SERVE-1, SERVE-7, SERVE-13.
 TEST(ServedRun, ALostAnswerMakesADuplicateWhoseFaultTheReportNames) {
@@ -119,10 +51,13 @@ TEST(ServedRun, EachModeSurvivesAllRandomFaults) {
       setup.faults.push_back(static_cast<FaultKind>(i));
     }
     setup.fault_interval_ms = 2000;
+    setup.has_application = true;
     ScriptedClients clients;
-    for (int i = 0; i < 150; ++i) {
+    for (int i = 0; i < 300; ++i) {
       clients.Ask(SendRequest(fmt::format("M{}", i), "body"));
+      // Faults pause for a consumer group that is behind, unless it has left.
       clients.Ask(PullRequest(i / 4, /*commits=*/true));
+      if (i % 5 == 0) clients.Ask(LeaveRequest());
     }
     const ServedReport report = clients.Run(setup);
     EXPECT_EQ(report.run.Verdict(), "passed") << report.ToText();
@@ -153,6 +88,18 @@ TEST(ServedRun, AdvancingTimeBringsADelayedMessage) {
   }
 }
 
+// SERVE-19. Python's client would not notice that its Telemetry stream has ended.
+TEST(ServedRun, AJumpOfTimeClosesNoGrpcConnection) {
+  using namespace std::string_literals;
+  ScriptedClients clients;
+  const uint32_t grpc = clients.Send(8081, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"s);
+  clients.Http("POST /advance?seconds=600");
+  clients.Wait(seconds(620));
+  clients.Run(SetupWith(Replication::kNone));
+  EXPECT_NE(clients.answer(grpc), "");
+  EXPECT_FALSE(clients.WasClosed(grpc));
+}
+
 // SERVE-6. The jump would pass the deadline by which the cluster has to settle.
 TEST(ServedRun, AnAdvanceWaitsForAHeal) {
   ScriptedClients clients;
@@ -176,6 +123,8 @@ TEST(ServedRun, TheApiSaysWhatIsWrongWithARequest) {
            {"POST /faults/pause?on=broker-z", "there are broker-a, broker-a-0, "},
            {"POST /faults/pause?seconds=61", "up to 60"},
            {"POST /faults/kill-proxy?on=all", "has no parameter"},
+           {"POST /faults/kill-application", "the run has no --application"},
+           {"POST /faults/lose-commit?seconds=1", "has no parameter"},
            {"POST /advance", "a number above 0"},
            {"POST /faults/partition?on=broker-a-1", R"("done":"fault 1 (partition, broker-a-1, )"},
            {"POST /faults/pause?on=all", "broker-a-1 has the fault partition already"},

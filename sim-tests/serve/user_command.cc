@@ -1,37 +1,22 @@
 #include "serve/user_command.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
+
+#include "serve/setup.h"
 
 namespace rmq::simtest {
 namespace {
 
-constexpr int kNotStarted = 127;
-constexpr int kEndedBySignal = 128;
-constexpr int kLookEveryMs = 20;
-constexpr int kGraceMs = 5000;
-
-[[noreturn]] void BecomeCommand(std::vector<std::string>& words) {
-  std::vector<char*> pointers;
-  for (std::string& word : words) pointers.push_back(word.data());
-  pointers.push_back(nullptr);
-  ::execvp(pointers.front(), pointers.data());
-  fmt::print(stderr, "rmq-sim: {} can't be started: {}\n", words.front(), std::strerror(errno));
-  ::_exit(kNotStarted);
-}
+constexpr milliseconds kGrace{5000};
 
 }  // namespace
 
-UserCommand::UserCommand(std::vector<std::string> words) : words_(std::move(words)) {
+UserCommand::UserCommand(std::vector<std::string> words,
+                         const std::optional<std::string>& application) {
   std::signal(SIGCHLD, SIG_DFL);  // Where it is ignored, a child leaves no exit code.
   sigset_t watched;
   ::sigemptyset(&watched);
@@ -41,53 +26,76 @@ UserCommand::UserCommand(std::vector<std::string> words) : words_(std::move(word
   if (hang_up.sa_handler != SIG_IGN) ::sigaddset(&watched, SIGHUP);
   signals_ = OwnedDescriptor(::signalfd(-1, &watched, SFD_NONBLOCK | SFD_CLOEXEC));
   ::sigprocmask(SIG_BLOCK, &watched, &former_mask_);
+  if (!words.empty()) {
+    command_.emplace(std::move(words), ChildProcess::Place::kForeground, former_mask_);
+  }
+  if (application.has_value()) {
+    application_.emplace(std::vector<std::string>{"/bin/sh", "-c", *application},
+                         ChildProcess::Place::kBackground, former_mask_);
+  }
 }
 
-void UserCommand::Start(const Variables& environment) {
-  if (words_.empty()) return;
-  std::fflush(nullptr);
-  const pid_t child = ::fork();
-  if (child == 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGTERM);
-    ::sigprocmask(SIG_SETMASK, &former_mask_, nullptr);
-    for (const auto& [name, value] : environment) ::setenv(name.c_str(), value.c_str(), 1);
-    BecomeCommand(words_);
+void UserCommand::Start(Variables environment) {
+  environment_ = std::move(environment);
+  if (application_.has_value()) {
+    application_->Start(environment_);
+    state_ = State::kRuns;
   }
-  if (child > 0) {
-    child_ = child;
-    return;
-  }
-  fmt::print(stderr, "rmq-sim: {} can't be started: {}\n", words_.front(), std::strerror(errno));
-  exit_code_ = kNotStarted;
-  ::raise(SIGTERM);
+  if (command_.has_value()) command_->Start(environment_);
+  has_started_ = true;
+  has_news_ = true;  // A start that has failed sends no signal.
 }
 
 bool UserCommand::RunShouldEnd() {
+  has_news_ = false;
   signalfd_siginfo info{};
   while (::read(signals_.get(), &info, sizeof info) == sizeof info) {
-    if (info.ssi_signo != SIGCHLD) stop_signal_ = static_cast<int>(info.ssi_signo);
+    ends_ |= info.ssi_signo != SIGCHLD;
   }
-  return HasExited(WNOHANG) || stop_signal_ != 0;
+  ends_ |= has_started_ && command_.has_value() && !command_->Runs();
+  if (state_ != State::kAbsent) TendApplication();
+  return ends_ && state_ == State::kAbsent;
 }
 
-bool UserCommand::HasExited(int wait_options) {
-  int status = 0;
-  if (!child_.has_value() || ::waitpid(*child_, &status, wait_options) <= 0) return false;
-  child_.reset();
-  exit_code_ = WIFSIGNALED(status) ? kEndedBySignal + WTERMSIG(status) : WEXITSTATUS(status);
-  return true;
+// The cluster still serves while the application shuts down, so that its last commits arrive.
+void UserCommand::TendApplication() {
+  const bool runs = application_->Runs();
+  const bool is_due = due_.has_value() && Clock::now() >= *due_;
+  if (state_ == State::kKilled && !ends_) {
+    if (runs || !is_due) return;
+    application_->Start(environment_);
+    state_ = State::kRuns;
+    due_.reset();
+  } else if (!runs) {
+    if (state_ == State::kRuns && !ends_) {
+      fmt::print(stderr, "rmq-sim: the application has ended by itself, with exit code {}\n",
+                 application_->exit_code());
+    }
+    state_ = State::kAbsent;
+    due_.reset();
+  } else if (state_ == State::kRuns && ends_) {
+    application_->Signal(SIGTERM);
+    state_ = State::kStops;
+    due_ = Clock::now() + kGrace;
+  } else if (is_due) {
+    application_->Signal(SIGKILL);
+  }
+}
+
+void UserCommand::KillApplication() {
+  if (state_ != State::kRuns) return;
+  application_->Signal(SIGKILL);
+  state_ = State::kKilled;
+  due_ = Clock::now() + kApplicationRestartPause;
 }
 
 void UserCommand::End() {
-  if (child_.has_value()) ::kill(*child_, SIGTERM);
-  for (int waited_ms = 0; child_.has_value() && !HasExited(WNOHANG); waited_ms += kLookEveryMs) {
-    if (waited_ms >= kGraceMs) {
-      ::kill(*child_, SIGKILL);
-      HasExited(0);
-      break;
-    }
-    ::poll(nullptr, 0, kLookEveryMs);
+  for (std::optional<ChildProcess>* const child : {&command_, &application_}) {
+    if (!child->has_value()) continue;
+    (*child)->Signal(SIGTERM);
+    (*child)->AwaitEnd(static_cast<int>(kGrace.count()));
   }
+  ends_ = true;
   static_cast<void>(RunShouldEnd());  // Takes the signals that wait, which would end the process.
   ::sigprocmask(SIG_SETMASK, &former_mask_, nullptr);
 }

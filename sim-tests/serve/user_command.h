@@ -1,50 +1,57 @@
-// UserCommand is the program that `rmq-sim serve` runs against its cluster, and the signals that
-// end a run. While it exists, the process's stop signals come through a descriptor.
+// UserCommand has the programs that `rmq-sim serve` runs against its cluster, and the signals that
+// end a run. The command is the test, whose end ends the run. The application is what the test
+// tests, and a fault may kill it (SERVE-24). While a UserCommand exists, the process's stop signals
+// come through a descriptor.
 #pragma once
 
-#include <sys/types.h>
-
+#include <chrono>
 #include <csignal>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
+#include "serve/child_process.h"
 #include "serve/owned_descriptor.h"
 
 namespace rmq::simtest {
 
 class UserCommand {
  public:
-  using Variables = std::vector<std::pair<std::string, std::string>>;
-
-  // `words` may be empty: then only a signal ends the run.
-  explicit UserCommand(std::vector<std::string> words);
+  // `words` may be empty: then only a signal ends the run. A shell reads `application`.
+  UserCommand(std::vector<std::string> words, const std::optional<std::string>& application);
   UserCommand(const UserCommand&) = delete;
   UserCommand& operator=(const UserCommand&) = delete;
 
-  // No shell reads the words. A program that can't be started says so, and exits with 127. It gets
-  // SIGTERM if this process dies.
-  void Start(const Variables& environment);
-  // Becomes readable when RunShouldEnd has news.
+  void Start(Variables environment);
+  // Becomes readable when RunShouldEnd has news. It must also be called often while needs_care().
   [[nodiscard]] int signals() const { return signals_.get(); }
-  // Whether the command has ended, or a stop signal has come.
+  [[nodiscard]] bool needs_care() const { return has_news_ || due_.has_value(); }
+  // Whether the command has ended or a stop signal has come, and the application has then had the
+  // time to shut down. It also starts a killed application again.
   bool RunShouldEnd();
-  // Stops the command if it still runs, at last with SIGKILL. Stop signals act as usual again.
+  void KillApplication();
+  // Stops what still runs, at last with SIGKILL. Stop signals act as usual again.
   void End();
 
-  // As a shell's: 128 + n after the signal n. 0 without a command. REQUIRES: End was called.
-  [[nodiscard]] int exit_code() const { return exit_code_; }
+  // The command's, or 0 without one. REQUIRES: End was called.
+  [[nodiscard]] int exit_code() const { return command_.has_value() ? command_->exit_code() : 0; }
 
  private:
-  bool HasExited(int wait_options);
+  using Clock = std::chrono::steady_clock;
+  enum class State : uint8_t { kAbsent, kRuns, kKilled, kStops };
 
-  std::vector<std::string> words_;
+  void TendApplication();
+
   sigset_t former_mask_{};
   OwnedDescriptor signals_;
-  std::optional<pid_t> child_;
-  int stop_signal_ = 0;
-  int exit_code_ = 0;
+  Variables environment_;
+  std::optional<ChildProcess> command_;
+  std::optional<ChildProcess> application_;
+  State state_ = State::kAbsent;          // of the application
+  std::optional<Clock::time_point> due_;  // its restart, or the end of its time to shut down
+  bool has_started_ = false;
+  bool has_news_ = false;
+  bool ends_ = false;
 };
 
 }  // namespace rmq::simtest

@@ -13,7 +13,7 @@ from typing import Any
 from lib import servers
 from lib.groups import wait_for
 
-Report = dict[str, Any]  # as docs/testing-applications.md describes it
+Report = dict[str, Any]  # as docs/serve-reference.md describes it
 VARIABLES = ("NAMESRV_ADDR", "ROCKETMQ_ENDPOINTS", "RMQ_SIM_URL")
 TIMEOUT_SECONDS = 120
 # A proxy of the environment must not get requests for loopback.

@@ -1,6 +1,8 @@
 """`rmq-sim serve` as a command: its exit codes, ports and limits, and what it leaves behind."""
 
 import json
+import re
+import shlex
 import signal
 import socket
 import subprocess
@@ -8,7 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from lib import broker_requests, servers
+from lib.groups import wait_for
 from lib.served import TIMEOUT_SECONDS, served_cluster
+
+GET_ROUTE = 105
 
 
 def sim(binaries: Path, directory: Path,
@@ -38,6 +44,14 @@ def test_the_command_gets_the_addresses_and_gives_the_exit_code(binaries: Path,
 
 @pytest.mark.parametrize("arguments, words", [
     ("--faults flood", "--faults flood: no such kind"),
+    ("--faults kill-application", "kill-application: needs --application"),
+    ("--fail-on dropped,late", "--fail-on late: no such list; there are storedTwice"),
+    ("--topic orders:fast", "--topic orders:fast: the types are normal"),
+    ("--topic orders:fifo:0", "a topic has 1 to 1024 queues"),
+    ("--consumer-group billing:pop", "billing:pop: NAME or NAME:fifo"),
+    ("--cluster-file missing.yaml", "missing.yaml"),
+    ("--listen localhost", "--listen localhost: an IPv4 address"),
+    ("--advertise sim:9876", "--advertise sim:9876: an IPv4 address or a host name"),
     ("--groups 9", "--groups 9: 1 to 4"),
     ("--broker-key flushDiskTyp=SYNC_FLUSH", "flushDiskTyp: no such key"),
     ("--broker-key listenPort=1", "listenPort: the simulator sets this key"),
@@ -46,6 +60,68 @@ def test_the_command_gets_the_addresses_and_gives_the_exit_code(binaries: Path,
 def test_a_wrong_flag_is_named(binaries: Path, directory: Path, arguments: str, words: str) -> None:
     done = sim(binaries, directory, "serve", *arguments.split())
     assert done.returncode == 2 and words in done.stderr
+
+
+# SERVE-3, SERVE-26
+def test_the_cluster_has_what_is_declared_at_the_address_that_is_named(binaries: Path,
+                                                                       directory: Path) -> None:
+    (directory / "cluster.yaml").write_text(
+        "users:\n- name: alice\n  passwordFile: missing\ntopics:\n- name: audit\n")
+    script = '"$0" exportCluster -c DefaultCluster && "$0" topicRoute -t audit'
+    flags = ("--listen 127.0.0.2 --cluster-file cluster.yaml --topic orders:fifo:3 "
+             "--consumer-group billing:fifo")
+    done = sim(binaries, directory, "serve", *flags.split(), "--",
+               "sh", "-c", script, binaries / "mqadmin")
+    assert done.returncode == 0, done.stderr
+    assert re.search(r"name: orders\s+queues: 3\s+attributes: {message.type: FIFO}", done.stdout)
+    assert re.search(r"name: billing\s+consumeMessageOrderly: true", done.stdout)
+    assert "127.0.0.2:" in done.stdout and "127.0.0.1" not in done.stdout
+    (directory / "cluster.yaml").unlink()
+    assert "the same run" in sim(binaries, directory, "replay", "served-1.run").stdout
+
+    (directory / "cluster.yaml").write_text("topics: [{name: audit, brokers: [broker-z]}]")
+    done = sim(binaries, directory, "serve", "--cluster-file", "cluster.yaml", "--", "true")
+    assert done.returncode == 2 and "broker-z" in done.stderr
+
+
+# SERVE-18
+def test_a_chosen_list_gives_the_exit_code(binaries: Path, directory: Path) -> None:
+    send = ["--faults", "none", "--", binaries / "mqadmin", "sendMessage", "-t", "t", "-p", "hello"]
+    assert sim(binaries, directory, "serve", "--fail-on", "dropped,dead", *send).returncode == 0
+    done = sim(binaries, directory, "serve", "--fail-on", "dead,neverDelivered", *send)
+    assert done.returncode == 4 and "--fail-on neverDelivered: the report lists 1" in done.stderr
+
+
+# SERVE-24. The process that counts is a child of the application's shell.
+def test_a_commit_kills_the_application_with_its_children_and_it_starts_again(
+        binaries: Path, directory: Path) -> None:
+    pids = directory / "pids"
+    pids.touch()
+
+    def started() -> list[Path]:
+        return [Path("/proc", pid) for pid in pids.read_text().split()]
+
+    application = f"sleep 1000 & echo $! >> {shlex.quote(str(pids))}; wait"
+    flags = ("--faults", "none", "--replication", "none", "--topic", "orders:normal:1")
+    with served_cluster(directory, binaries, *flags, "--application", application) as cluster:
+        wait_for("the application", lambda: len(started()) == 1)
+        _, route = servers.exchange(cluster.variables["NAMESRV_ADDR"], GET_ROUTE, b"",
+                                    topic="orders")
+        broker = re.findall(r"127\.0\.0\.1:\d+", route.decode())[0]
+        broker_requests.call(broker, broker_requests.SEND_MESSAGE, b"10",
+                             **broker_requests.send_fields("orders", 0, {"UNIQ_KEY": "A"}))
+        broker_requests.call(
+            broker, broker_requests.PULL_MESSAGE, consumerGroup="billing", topic="orders",
+            queueId=0, queueOffset=0, maxMsgNums=1, sysFlag=broker_requests.PULL_WITH_SUBSCRIPTION,
+            subscription="*")
+        cluster.request("POST", "/faults/kill-application")
+        broker_requests.commit(broker, "billing", "orders", 0, 1)
+        wait_for("the restart", lambda: len(started()) == 2)
+        assert [process.exists() for process in started()] == [False, True]
+        report, _ = cluster.stop()
+    assert not started()[1].exists()
+    assert [entry["id"] for entry in report["acknowledgedBeforeKill"]] == ["A"]
+    assert cluster.replay()[0]["hash"] == report["hash"]
 
 
 # SERVE-17

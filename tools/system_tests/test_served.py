@@ -12,6 +12,7 @@ clients have their default settings; brief runs shorten two waits, for heartbeat
 
 import argparse
 import contextlib
+import functools
 import os
 import subprocess
 from collections import Counter
@@ -35,7 +36,8 @@ LEASE_SECONDS = 60  # of a gRPC push consumer
 # Java's client drops a heartbeat that meets another, and its pulls are refused until the next one.
 FAST_HEARTBEATS = "-Dheartbeat.millis=2000"
 DEADLINE = 150  # seconds; longer than a lease, and than the 30 s between a client's route updates
-FAULTS_OF_MESSAGES = ("lose-send-answer", "lose-ack")
+FAULTS_OF_MESSAGES = ("lose-send-answer", "lose-ack", "deliver-twice", "lose-commit",
+                      "refuse-sends", "reorder")
 # Before each of the 16 retries, in seconds: the default delay levels from the third on.
 RETRY_DELAYS = (10, 30, *(60 * minutes for minutes in (*range(1, 11), 20, 30, 60, 120)))
 
@@ -91,7 +93,7 @@ CLIENTS = {
     "go": go_client(suites.GO),
     "go_tls": go_client(suites.GO_WITH_TLS),
 }
-BRIEF_FAULTS, LONG_FAULTS = 2, 5  # random faults of machines in a run
+BRIEF_FAULTS, LONG_FAULTS = 1, 5  # random faults of machines in a run
 BRIEF_CLIENTS = ("java", "java_tls", "grpcjava", "go")
 # 5 clients, 4 kinds of replication and 3 variants: 60 runs have each combination.
 REPLICATIONS = ("dledger", "controller", "master-slave", "none")
@@ -176,12 +178,15 @@ def count_faults_of_machines(report: Report) -> int:
 
 def await_faults(cluster: ServedCluster, program: JavaProgram, count: int) -> None:
     """Until `count` more faults of machines have begun, and a message is stored twice."""
-    wanted = count_faults_of_machines(cluster.report()) + count
+    before = count_faults_of_machines(cluster.report())
 
-    def reached() -> bool:
+    def reached(wanted: int) -> bool:
         report = cluster.report()
         return count_faults_of_machines(report) >= wanted and bool(report["storedTwice"])
-    await_client(program, f"{wanted} faults of machines and a duplicate", reached, pause=0.5)
+    # Each has its own deadline, because it pauses until the client has recovered from the last.
+    for wanted in range(before + 1, before + count + 1):
+        await_client(program, f"{wanted} faults of machines and a duplicate",
+                     functools.partial(reached, wanted), pause=0.5)
 
 
 def reported_keys(report: Report, section: str, load: Load) -> set[str]:
