@@ -193,9 +193,9 @@ void LiveClients::CheckLimits() {
   const RecordingWriter& recording = parts_.recording;
   if (recording.error() != 0) {
     reached_limit_ =
-        fmt::format("the recording can't be written: {}", std::strerror(recording.error()));
+        fmt::format("the served run can't be written: {}", std::strerror(recording.error()));
   } else if (recording.size_bytes() > parts_.limits.recording_bytes) {
-    reached_limit_ = fmt::format("the recording has reached {} MiB (--max-recording)",
+    reached_limit_ = fmt::format("the served run has reached {} MiB (--max-file)",
                                  parts_.limits.recording_bytes >> 20U);
   } else if (ResidentBytes() > parts_.limits.memory_bytes) {
     reached_limit_ = fmt::format("the simulation has reached {} MiB of memory (--max-memory)",

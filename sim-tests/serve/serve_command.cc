@@ -85,7 +85,7 @@ int Conclude(const ServeOptions& options, const ServedReport& report, const Live
     fmt::print(stderr, "recorded: {} replay {}\n", program_invocation_name, options.record);
   } else {
     saved =
-        Fail(ErrorCode::kIoError, fmt::format("{}: the recording is cut off: {}", options.record,
+        Fail(ErrorCode::kIoError, fmt::format("{}: the served run is cut off: {}", options.record,
                                               std::strerror(recording.error())));
   }
   if (options.json.has_value()) {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "replay/outcome.h"
+
 namespace rmq::simtest {
 namespace {
 
@@ -61,10 +63,8 @@ std::string ServedReport::ToText() const {
           fmt::format("  and {} more, which --json lists\n", list->findings.size() - first.size());
     }
   }
-  for (const Violation& violation : run.violations) {
-    text += fmt::format("{}: {}\n", violation.checker, violation.text);
-  }
-  return text + fmt::format("the checks of the servers: {}; seed {} hash {}\n", run.Verdict(),
+  text += DescribeViolations(run.violations);
+  return text + fmt::format("the checks of the servers: {}; seed {} hash {}\n", VerdictInWords(run),
                             run.seed, run.run.hash.ToString());
 }
 
