@@ -35,6 +35,7 @@ class MavenSuite:
 
     def build(self):
         sources = [self.project / "pom.xml", *sorted(self.project.rglob("*.java")),
+                   *sorted(self.project.glob("src/main/resources/*")),
                    *sorted((INTEROP / "common").rglob("*.java"))]
         build_once(self.out, sources, ["mvn", "-B", "-q", "-Dstyle.color=never",
                                        "-f", self.project / "pom.xml",

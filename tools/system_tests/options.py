@@ -51,7 +51,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add("--keep", action="store_true", help="keep the directories of cases that pass")
     add("--dir", type=path, help="create the cases' directories here, and keep them")
 
-    add = parser.getgroup("failover*, controller_mode, restarts, kill9 and served").addoption
+    add = parser.getgroup("failover*, controller_mode, restarts, kill9, served and "
+                          "applications").addoption
     add("--kills", type=count)
     add("--rounds", type=count)
     add("--stops", type=count, default=3, help="clean stops of a broker")
