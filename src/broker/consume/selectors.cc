@@ -30,6 +30,7 @@ std::expected<filter::MessageSelector, Selectors::Refusal> Selectors::Select(
     return std::unexpected(Refusal{.code = code, .remark = std::move(remark)});
   };
   if (type.empty() || type == filter::kTagType) {
+    if (expression == filter::kSubscribeAll) return filter::MessageSelector();
     auto tags = filter::TagExpression::Parse(expression);
     if (tags.has_value()) return filter::MessageSelector(*std::move(tags));
     return refuse(ResponseCode::kSubscriptionParseFailed,
