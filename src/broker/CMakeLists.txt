@@ -155,6 +155,14 @@ rmq_library(NAME broker
     intake/usage_recorder.cc
     tables/byte_counts.cc
     tables/stored_bytes.cc
+    members/differences.cc
+    expiry/filter_watch.cc
+    members/member_choice.cc
+    consume/mixed_pulls.cc
+    members/owed_delivery.cc
+    members/owed_rules.cc
+    tables/member_filters.cc
+    tables/owed_messages.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
@@ -191,6 +199,8 @@ rmq_test(NAME lite_test
     tables/grace_periods_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_recovery_test SRCS broker_for_test.cc recovery/recovery_test.cc
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+rmq_test(NAME members_test SRCS broker_for_test.cc members/members_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_memory_test SRCS broker_for_test.cc memory_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)

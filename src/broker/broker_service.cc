@@ -49,17 +49,20 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       group_copier_(self, core.metadata, peers),
       group_starts_(self, *core.store, core.metadata, peers),
       positions_(self.runtime.clock(), *core.store, core.clients, core.metadata.log(),
-                 core.metadata.offsets(), core.rewinder),
+                 core.metadata.offsets(), core.metadata.owed(), core.rewinder),
+      mixed_pulls_(self, *core.store, core.metadata, retries_, core.stats.dropped),
       pull_(self, *core.store, core.metadata, positions_, *core.replication, core.detours,
-            core.stats.traffic, dispatcher_),
+            filter_servers_, mixed_pulls_, core.stats.traffic, dispatcher_),
       offsets_(*core.store, core.metadata, positions_, group_starts_, dispatcher_),
       clients_(self, core.metadata, changes_, *core.replication, filter_servers_, core.guard,
                dispatcher_),
       assignments_(self, core.metadata, changes_, catalog_, peers),
-      pops_(self, *core.store, core.metadata, retries_, group_starts_, core.stats.traffic),
+      pops_(self, *core.store, core.metadata, retries_, group_starts_, core.stats),
       acks_(self.runtime.clock(), core.metadata.leases(), pops_, core.stats.traffic, dispatcher_,
             core.store->log()),
       retry_mover_(*core.store, core.metadata, retries_),
+      owed_delivery_(self, *core.store, core.metadata, retries_, core.guard, core.stats),
+      filter_watch_(self, core.metadata, mixed_pulls_, pops_, offsets_),
       lite_subscriptions_(self, *core.store, core.metadata, pops_.lite_readers()),
       expiring_leases_(*core.store, core.metadata, retries_, pops_),
       retention_(self, *core.store, core.metadata, changes_, expiring_leases_, core.stats.dropped),
@@ -122,6 +125,7 @@ void BrokerService::ResumeGracePeriods() {
   pops_.holders().ResumeGracePeriods();
   transactions_.ResumeGracePeriods();
   group_starts_.ResumeGracePeriods();
+  filter_watch_.ResumeGracePeriods();
 }
 
 GracePeriods::List BrokerService::ListGracePeriods() const {
@@ -130,6 +134,7 @@ GracePeriods::List BrokerService::ListGracePeriods() const {
   pops_.holders().ListGracePeriods(list);
   transactions_.ListGracePeriods(list);
   group_starts_.ListGracePeriods(list);
+  filter_watch_.ListGracePeriods(list);
   lite_subscriptions_.ListGracePeriods(list);
   core_.metadata.subscriptions().ListGracePeriods(
       core_.metadata.grace_periods(), milliseconds(self_.config.channel_expired_timeout_ms), list);
@@ -150,6 +155,8 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   executor.Spawn(gate, "record stored bytes", [this](Context& ctx) { usage_.Run(ctx); });
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
   executor.Spawn(gate, "move retries", [this](Context& ctx) { retry_mover_.Run(ctx); });
+  executor.Spawn(gate, "deliver owed messages",
+                 [this, &gate](Context& ctx) { owed_delivery_.Run(ctx, gate); });
   executor.Spawn(gate, "topic retention", [this](Context& ctx) { retention_.Run(ctx); });
   executor.Spawn(gate, "recover", [this](Context& ctx) { recovery_.Run(ctx); });
   executor.Spawn(gate, "expire lite topics", [this](Context& ctx) { lite_expiry_.Run(ctx); });

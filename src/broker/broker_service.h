@@ -26,10 +26,12 @@
 #include "broker/deferred/delayed_delivery.h"
 #include "broker/deferred/timed_delivery.h"
 #include "broker/deferred/transactions.h"
+#include "broker/expiry/filter_watch.h"
 #include "broker/expiry/lite_expiry.h"
 #include "broker/expiry/topic_retention.h"
 #include "broker/intake/message_intake.h"
 #include "broker/lite/subscription_processor.h"
+#include "broker/members/owed_delivery.h"
 #include "broker/pop/ack_processor.h"
 #include "broker/pop/pop_processor.h"
 #include "broker/pop/retry_mover.h"
@@ -83,6 +85,7 @@ class BrokerService {
   UsageRecorder& usage() { return usage_; }
   Catalog& catalog() { return catalog_; }
   FilterServers& filter_servers() { return filter_servers_; }
+  FilterWatch& filter_watch() { return filter_watch_; }
 
   // All metrics but those of replication.
   Result<void> Measure(Context& ctx, metrics::Page& page);
@@ -140,6 +143,7 @@ class BrokerService {
   GroupCopier group_copier_;
   GroupStarts group_starts_;
   ConsumerPositions positions_;
+  MixedPulls mixed_pulls_;
   PullProcessor pull_;
   OffsetProcessor offsets_;
   ClientProcessor clients_;
@@ -147,6 +151,8 @@ class BrokerService {
   PopProcessor pops_;
   AckProcessor acks_;
   RetryMover retry_mover_;
+  OwedDelivery owed_delivery_;
+  FilterWatch filter_watch_;
   LiteSubscriptionProcessor lite_subscriptions_;
 
   ExpiringLeases expiring_leases_;

@@ -86,6 +86,8 @@ void RoleSession::StartBackground(runtime::Gate& background) {
   executor.Spawn(background, "expire clients",
                  [this](Context& own) { ExpireClients(own, core_, self_.role.master()); });
   executor.Spawn(background, "rewinds", [this](Context& own) { core_.rewinder.Run(own); });
+  executor.Spawn(background, "watch filters",
+                 [this](Context& own) { service_.filter_watch().Run(own); });
   executor.Spawn(background, "sample stats", [this](Context& own) { SampleStats(own, core_); });
   if (!self_.role.master()) return;
   core_.metadata.subscriptions().RecordConnected();  // HA-45

@@ -207,6 +207,7 @@ struct NotificationRequestHeader {
   std::string attempt_id;
   std::optional<bool> is_lite_consumer;
   std::string client_id;  // of a lite consumer
+  std::string exp;        // the filter of the pop that is to follow; empty: not told
 
   template <typename V>
   void Fields(V& v) {
@@ -219,6 +220,7 @@ struct NotificationRequestHeader {
     v.Optional("attemptId", attempt_id);
     v.Optional("isLiteConsumer", is_lite_consumer);
     v.Optional("clientId", client_id);
+    v.Optional("exp", exp);
   }
 };
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "wire/member_differences.h"
 
 namespace rmq::wire {
 
@@ -57,11 +58,13 @@ struct OffsetWrapper {
 struct ConsumeStats {
   double consume_tps = 0;
   std::map<MessageQueue, OffsetWrapper> offset_table;
+  std::optional<std::vector<TopicDifference>> differences;  // not Apache's
   bool operator==(const ConsumeStats&) const = default;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("consumeTps", consume_tps);
+    v.Field("differences", differences);
     v.Field("offsetTable", offset_table);
   }
 };

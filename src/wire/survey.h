@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "wire/lite_headers.h"
+#include "wire/member_differences.h"
 #include "wire/proxy_report.h"
 #include "wire/subscription_group_config.h"
 
@@ -170,6 +171,7 @@ struct SurveyedGroup {
   std::optional<GroupRetryPolicy> retry_policy;
   std::optional<std::map<std::string, std::string>> attributes;
   std::optional<SurveyedLite> lite;  // Its parent is not in `progress`.
+  std::optional<std::vector<TopicDifference>> differences;
   bool operator==(const SurveyedGroup&) const = default;
 
   template <typename V>
@@ -185,6 +187,7 @@ struct SurveyedGroup {
     v.Field("retryPolicy", retry_policy);
     v.Field("attributes", attributes);
     v.Field("lite", lite);
+    v.Field("differences", differences);
   }
 };
 

@@ -14,6 +14,7 @@
 #include "broker/config/attributes.h"
 #include "broker/consume/light_backlogs.h"
 #include "broker/consume/offset_values.h"
+#include "broker/members/differences.h"
 #include "broker/tables/backlog.h"
 #include "broker/tables/undo.h"
 #include "store/first_behind.h"
@@ -305,6 +306,11 @@ Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
   for (const std::string& topic : topics) {
     RMQ_TRY(AddConsumption(ctx, header.consumer_group, topic, stats));
   }
+  auto differences = DifferencesOf(metadata_, header.consumer_group);
+  if (!header.topic.empty() || !header.topic_list.empty()) {
+    std::erase_if(differences, [&](const auto& one) { return !topics.contains(one.topic); });
+  }
+  if (!differences.empty()) stats.differences = std::move(differences);
   return request.OkWithJson(stats);
 }
 

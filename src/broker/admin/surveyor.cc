@@ -6,6 +6,7 @@
 
 #include "broker/admin/store_times.h"
 #include "broker/consume/light_backlogs.h"
+#include "broker/members/differences.h"
 #include "broker/tables/backlog.h"
 #include "wire/from_chars.h"
 #include "wire/light_queues.h"
@@ -53,8 +54,11 @@ std::vector<wire::SurveyedMember> SurveyMembers(const ConsumerGroup& group) {
                        .address = channel.connection->peer().ToString(),
                        .language = std::string(wire::LanguageCodeName(channel.language)),
                        .version = channel.version});
-    const auto named = group.named_subscriptions.find(client_id);
-    if (named != group.named_subscriptions.end()) members.back().subscriptions = named->second;
+    if (channel.subscriptions == nullptr) continue;
+    for (const auto& [topic, named] : *channel.subscriptions) {
+      members.back().subscriptions.push_back(
+          {named.data.sub_string, named.data.expression_type, topic});
+    }
   }
   return members;
 }
@@ -221,6 +225,9 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
     for (const wire::SurveyedMember& member : row.members) {
       for (const auto& subscription : member.subscriptions) add(subscription.topic);
     }
+  }
+  if (auto differences = DifferencesOf(metadata_, name); !differences.empty()) {
+    row.differences = std::move(differences);
   }
   // Java's push consumer says CONSUME_PASSIVELY in POP mode, too.
   const auto is_popped = [&](const std::string& topic) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include "config/address_faults.h"
 #include "wire/filter_server_headers.h"
 
@@ -39,11 +40,22 @@ void FilterServers::ConnectionClosed(const remoting::Connection& connection) {
   if (std::erase_if(servers_, is_its) > 0) Update();
 }
 
+// FILTERSRV-3, MEMBERS-13.
+bool FilterServers::MustNotServe(std::string_view topic) const {
+  return rewinder_.Watches(topic) ||
+         std::ranges::any_of(clients_.filters().differing(), [&](const auto& group) {
+           return group.second->DiffersIn(topic) &&
+                  std::ranges::any_of(group.second->Find(topic)->filters, [](const auto& known) {
+                    return known.second.has_class_filter_mode;
+                  });
+         });
+}
+
 bool FilterServers::BrokerHasToServe() const {
   for (const auto& [name, group] : clients_.consumers()) {
     for (const auto& [topic, subscription] : group.subscriptions) {
       if (!subscription.class_filter_mode) continue;
-      if (servers_.empty() || rewinder_.Watches(topic)) return true;
+      if (servers_.empty() || MustNotServe(topic)) return true;
     }
   }
   return false;

@@ -27,6 +27,8 @@ class FilterServers {
   void UpdatePeriodically(Context& ctx);
   // What NameServers are told.
   const std::vector<std::string>& listed() const { return listed_; }
+  // Whether the broker refuses the pulls of Filter Servers from this topic.
+  [[nodiscard]] bool MustNotServe(std::string_view topic) const;
 
  private:
   struct Server {

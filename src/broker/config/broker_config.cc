@@ -365,6 +365,25 @@ void AddPopKeys(ConfigSchema& schema, BrokerConfig& c) {
       {.min = 1});
 }
 
+void AddMemberKeys(ConfigSchema& schema, BrokerConfig& c) {
+  constexpr int64_t kOneWeekMs = int64_t{7} * 24 * 60 * 60 * 1000;
+  schema.BeginSection("Consumer groups whose members differ");
+  schema.Add("subscriptionGraceMillis", c.subscription_grace_ms, kLive,
+             "How long the messages that a filter selects are kept for its consumer group after "
+             "the last member with that filter has left. It should cover the restart of a member.",
+             {.min = 0, .max = kOneWeekMs});
+  schema.Add("maxWaitForMemberMillis", c.max_wait_for_member_ms, kLive,
+             "How long a queue of an ordered consumer group waits before a message that only "
+             "another member selects. After that, such messages become dead letters. With POP, no "
+             "message waits for a filter that has not been used for this long.",
+             {.min = 1000, .max = kOneWeekMs});
+  schema.Add("maxOwedMessages", c.max_owed_messages, kLive,
+             "The most messages that may wait for another member of a pulling consumer group. One "
+             "queue may have a tenth of them. Further ones become dead letters. Each takes about "
+             "50 bytes of memory.",
+             {.min = 1});
+}
+
 void AddLiteKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.BeginSection("Lite topics and light queues");
   schema.Add(
@@ -789,6 +808,7 @@ void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   AddSendKeys(schema, config);
   AddConsumeKeys(schema, config);
   AddPopKeys(schema, config);
+  AddMemberKeys(schema, config);
   AddLiteKeys(schema, config);
   AddRegistrationKeys(schema, config);
   AddTransactionKeys(schema, config);

@@ -73,6 +73,11 @@ struct BrokerConfig {
   int64_t network_thread_after = 10'000;
   int64_t idle_seconds = 120;  // serverChannelMaxIdleTimeSeconds
 
+  // Members that differ. These keys are ours.
+  int64_t subscription_grace_ms = 60'000;    // subscriptionGraceMillis
+  int64_t max_wait_for_member_ms = 600'000;  // maxWaitForMemberMillis
+  int64_t max_owed_messages = 1'000'000;     // maxOwedMessages
+
   // POP
   std::string default_message_request_mode = "PULL";
   int32_t default_pop_share_queue_num = -1;

@@ -31,11 +31,12 @@ bool WantsFilterServers(const wire::HeartbeatData& heartbeat) {
 // Whether a heartbeat has the version of a subscription that the member has not named before.
 bool NamesNewVersion(const ConsumerGroup* group, const std::string& client_id,
                      const wire::ConsumerData& consumer) {
-  if (group == nullptr || !group->named_versions.contains(client_id)) return true;
-  const std::map<std::string, int64_t>& named = group->named_versions.find(client_id)->second;
+  const ClientChannel* member = group == nullptr ? nullptr : group->FindMember(client_id);
+  if (member == nullptr || member->subscriptions == nullptr) return true;
+  const MemberSubscriptions& named = *member->subscriptions;
   return std::ranges::any_of(consumer.subscription_data_set, [&](const auto& subscription) {
     const auto before = named.find(subscription.topic);
-    return before == named.end() || before->second != subscription.sub_version;
+    return before == named.end() || before->second.data.sub_version != subscription.sub_version;
   });
 }
 
@@ -47,11 +48,12 @@ Answer ClientProcessor::Heartbeat(Request& request) {
     RMQ_REACHED("broker: a heartbeat can't be read");
     return request.Refuse(ResponseCode::kSystemError, heartbeat.error().ToString());
   }
-  ClientChannel channel{.connection = request.connection(),
-                        .client_id = heartbeat->client_id,
-                        .language = request.command().language,
-                        .version = request.command().version,
-                        .last_heartbeat = self_.runtime.clock().Now()};
+  const ClientChannel channel{.connection = request.connection(),
+                              .client_id = heartbeat->client_id,
+                              .language = request.command().language,
+                              .version = request.command().version,
+                              .last_heartbeat = self_.runtime.clock().Now(),
+                              .identity = guard_.IdentityOf(request)};
   bool subscriptions_changed = false;
   std::vector<std::string> new_groups;
   for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
@@ -59,8 +61,7 @@ Answer ClientProcessor::Heartbeat(Request& request) {
       new_groups.push_back(consumer.group_name);
     }
   }
-  if (subscriptions_changed && WantsFilterServers(*heartbeat)) filter_servers_.Update();
-  if (!heartbeat->producer_data_set.empty()) channel.identity = guard_.IdentityOf(request);
+  if (WantsFilterServers(*heartbeat)) filter_servers_.Update();
   for (const wire::ProducerData& producer : heartbeat->producer_data_set) {
     metadata_.clients().RegisterProducer(channel, producer.group_name);
   }

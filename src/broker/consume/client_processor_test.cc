@@ -403,7 +403,7 @@ SIM_TEST(Heartbeat, AsksForSubscriptionsItDoesNotKnow) {
 }
 
 // BROKER-32: heartbeat V2. What one member names is not what another one wants.
-SIM_TEST(Heartbeat, AsksAMemberForSubscriptionsThatItsGroupLacks) {
+SIM_TEST(Heartbeat, AsksEachMemberForItsOwnSubscriptions) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
@@ -419,14 +419,9 @@ SIM_TEST(Heartbeat, AsksAMemberForSubscriptionsThatItsGroupLacks) {
   EXPECT_TRUE(is_asked("two"));
   client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("two", "G", "T", "*", 6)));
   EXPECT_FALSE(is_asked("two"));
-  // An application is rolled out that wants other topics, and taken back.
   client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("new", "G", "U", "*", 7)));
-  EXPECT_TRUE(is_asked("two"));
-  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("one", "G", "T", "*", 5)));
-  EXPECT_TRUE(is_asked("two"));  // Its version is newer.
-  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("two", "G", "T", "*", 6)));
   EXPECT_FALSE(is_asked("two"));
-  EXPECT_FALSE(is_asked("one"));
+  EXPECT_TRUE(is_asked("one"));
   client.Ask(broker, UnregisterRequest("two", "G"));
   EXPECT_TRUE(is_asked("two"));  // What it named is forgotten.
 }
@@ -461,6 +456,8 @@ SIM_TEST(Subscriptions, AreThoseOfTheNewestVersion) {
   client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("me", "G", "T", "newer", 6)));
   EXPECT_EQ(subscription("T"), "newer");
   client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("me", "G", "U", "*", 7)));
+  EXPECT_EQ(subscription("T"), "old");
+  client.Ask(broker, UnregisterRequest("other", "G"));
   EXPECT_EQ(subscription("T"), "none");
   EXPECT_EQ(subscription("U"), "*");
 }
@@ -487,9 +484,8 @@ SIM_TEST(Subscriptions, OfAMemberAreThoseItNamedLastWhateverItsClockSays) {
   EXPECT_EQ(subscription(), "late");
 }
 
-// BROKER-33: while an application is rolled out its old and new members want different topics. The
-// group forgets T with each heartbeat of the new one, and an old member names T first after that.
-SIM_TEST(Subscriptions, ThatWereForgottenAreThoseOfTheNewestVersionAgain) {
+// BROKER-33: while an application is rolled out, its old and new members want different topics.
+SIM_TEST(Subscriptions, OfOneMemberOutlastTheHeartbeatsOfAnother) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
@@ -497,8 +493,6 @@ SIM_TEST(Subscriptions, ThatWereForgottenAreThoseOfTheNewestVersionAgain) {
   client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("early", "G", "T", "*", 5)));
   client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("late", "G", "T", "*", 6)));
   client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("new", "G", "U", "*", 7)));
-  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("early", "G", "T", "*", 5)));
-  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("late", "G", "T", "*", 6)));
   RemotingCommand pull = PullRequestOf({.with_subscription = false});
   pull.ext_fields.Set("subVersion", 6);
   EXPECT_EQ(client.CodeOf(broker, std::move(pull)), ResponseCode::kSuccess);

@@ -47,7 +47,7 @@ std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& r
 // A commit beyond the end of the queue would skip messages to come (museum M03).
 Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset,
                                        bool by_operator) {
-  const auto& [connection, group, topic, queue_id] = reader;
+  const auto& [connection, group, topic, queue_id, is_operator] = reader;
   const Tick now = clock_.Now();
   if (offsets_.IgnoresCommits(group, topic, queue_id, by_operator, now)) return {};
   const int64_t max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{}).value;
@@ -58,8 +58,16 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
                 fmt::format("offset {} of {} queue {} is outside of 0 to {}", offset, topic,
                             queue_id, max));
   }
-  const QueueOffset trusted = rewinder_.Trusted(group, connection, topic, queue_id,
-                                                QueueOffset{offset}, KnownProgress(reader));
+  QueueOffset trusted = rewinder_.Trusted(group, connection, topic, queue_id, QueueOffset{offset},
+                                          KnownProgress(reader));
+  // A member whose heartbeat has not come yet looks like an operator, too.
+  if (is_operator || (by_operator && clients_.filters().Find(group) == nullptr)) {
+    owed_.ForgetProgress(topic, queue_id);
+  } else if (!owed_.is_unused()) {
+    trusted = owed_.HoldBack(
+        {std::string(group), std::string(topic), queue_id},
+        IdentityOfReader(clients_.FindMemberOver(group, connection), connection, topic), trusted);
+  }
   // The master would not take it, so it would stay here until a promotion or a recovery.
   if (!log_.is_master() && offsets_.Find(group, topic, queue_id) > trusted) {
     RMQ_REACHED("broker: a replica ignores a commit below its offset");

@@ -9,6 +9,7 @@
 
 #include "broker/tables/client_table.h"
 #include "broker/tables/consumer_offsets.h"
+#include "broker/tables/owed_messages.h"
 #include "broker/tables/rewinder.h"
 #include "store/message_store.h"
 
@@ -20,6 +21,7 @@ struct QueueReader {
   std::string_view group;
   std::string_view topic;
   int32_t queue_id = 0;
+  bool is_operator = false;  // The request says that an operator has sent it.
 };
 
 class ConsumerPositions {
@@ -27,17 +29,19 @@ class ConsumerPositions {
   // All outlive it.
   ConsumerPositions(const runtime::Clock& clock, const store::MessageStore& store,
                     const ClientTable& clients, const Proposer& log, ConsumerOffsets& offsets,
-                    Rewinder& rewinder)
+                    OwedMessages& owed, Rewinder& rewinder)
       : clock_(clock),
         store_(store),
         clients_(clients),
         log_(log),
         offsets_(offsets),
+        owed_(owed),
         rewinder_(rewinder) {}
 
-  // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54). kInvalidArgument if it
-  // lies outside of the queue. `by_operator`: as ConsumerOffsets::IgnoresCommits. A replica ignores
-  // a commit that would lower its offset (HA-43).
+  // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54, MEMBERS-6).
+  // kInvalidArgument if it lies outside of the queue. `by_operator`: as
+  // ConsumerOffsets::IgnoresCommits. A replica ignores a commit that would lower its offset
+  // (HA-43).
   Result<void> Commit(const QueueReader& reader, int64_t offset, bool by_operator);
 
   // BROKER-ADMIN-15: the offset to pull from instead of `from`, during a reset.
@@ -67,6 +71,7 @@ class ConsumerPositions {
   const ClientTable& clients_;
   const Proposer& log_;
   ConsumerOffsets& offsets_;
+  OwedMessages& owed_;
   Rewinder& rewinder_;
 };
 

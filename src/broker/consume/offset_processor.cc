@@ -77,6 +77,32 @@ Result<std::optional<QueueOffset>> OffsetProcessor::StartWithoutOffset(
   return is_owed ? std::optional(min) : std::nullopt;
 }
 
+Result<void> OffsetProcessor::BeginInAllQueues(Context& ctx, const std::string& group,
+                                               const std::string& topic) {
+  const auto lacks_offset = [&](int32_t queue_id) {
+    const wire::TopicConfig* config = metadata_.topics().Find(topic);
+    return config != nullptr && queue_id < config->read_queue_nums && metadata_.log().is_master() &&
+           metadata_.groups().FindAdmitted(group) != nullptr &&
+           !metadata_.offsets().Find(group, topic, queue_id).has_value();
+  };
+  const wire::TopicConfig* config = metadata_.topics().Find(topic);
+  const int32_t count = config == nullptr ? 0 : config->read_queue_nums;
+  for (int32_t queue_id = 0; queue_id < count; ++queue_id) {
+    if (!lacks_offset(queue_id)) continue;
+    starts_.NoteStart(group, topic);
+    const QueueOffset end = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
+    RMQ_TRY(
+        const auto start,
+        StartWithoutOffset(ctx, {.consumer_group = group, .topic = topic, .queue_id = queue_id}));
+    // The topic may have been deleted and made again during the reads.
+    if (!lacks_offset(queue_id) || store_.MaxOffset(topic, queue_id).value_or(QueueOffset{}) < end)
+      continue;
+    RMQ_REACHED("broker: a queue that no member reads gets an offset");
+    metadata_.offsets().Commit(group, topic, queue_id, start.value_or(end));
+  }
+  return {};
+}
+
 Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::UpdateConsumerOffsetRequestHeader>());
   if (metadata_.groups().FindAdmitted(header.consumer_group) == nullptr) {
@@ -103,18 +129,19 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
   const ConsumerGroup* group = metadata_.clients().FindConsumers(header.consumer_group);
   const bool by_operator = !request.command().IsOneway() &&
                            (group == nullptr || !group->subscriptions.contains(header.topic));
-  const QueueReader reader{.connection = request.connection()->id(),
-                           .group = header.consumer_group,
-                           .topic = header.topic,
-                           .queue_id = header.queue_id};
-  if (request.command().ext_fields.Find(wire::kByOperatorField).has_value()) {
+  const QueueReader reader{
+      .connection = request.connection()->id(),
+      .group = header.consumer_group,
+      .topic = header.topic,
+      .queue_id = header.queue_id,
+      .is_operator = request.command().ext_fields.Find(wire::kByOperatorField).has_value()};
+  if (reader.is_operator) {
     NoteOffsetValues(request, metadata_.offsets(),
                      {{OffsetKey(header.topic, header.consumer_group),
                        {{header.queue_id, header.commit_offset}}}});
   }
   // RECOVER-3.
-  const bool keeps_undo = metadata_.log().is_master() &&
-                          request.command().ext_fields.Find(wire::kByOperatorField).has_value();
+  const bool keeps_undo = metadata_.log().is_master() && reader.is_operator;
   if (keeps_undo) RMQ_TRY(metadata_.log().CheckRoom());
   const int64_t replaced = keeps_undo ? operator_commits_.PositionOf(reader) : 0;
   const auto committed = positions_.Commit(reader, header.commit_offset, by_operator);

@@ -32,6 +32,9 @@ class OffsetProcessor {
   Answer SearchOffset(Context& ctx, Request& request);
   Answer GetEarliestStoreTime(Context& ctx, Request& request);
 
+  // MEMBERS-14: gives the group an offset in each queue of the topic that has none. At the master.
+  Result<void> BeginInAllQueues(Context& ctx, const std::string& group, const std::string& topic);
+
  private:
   Result<std::optional<QueueOffset>> StartWithoutOffset(
       Context& ctx, const wire::QueryConsumerOffsetRequestHeader& header);

@@ -34,6 +34,8 @@ struct PullRequest {
   filter::MessageSelector selector;
   bool may_suspend = false;  // false once it has been held: it is answered now, found or not
   bool needs_disk = false;
+  bool is_mixed = false;                                // MixedPulls reads for it.
+  bool lacks_own_filter = false;                        // MEMBERS-4: its member is not known.
   std::optional<remoting::MemoryShare::Charge> charge;  // once it has been held
 };
 

@@ -21,6 +21,7 @@ namespace {
 constexpr std::string_view kToolsConsumerGroup = "TOOLS_CONSUMER";
 
 constexpr seconds kColdReadTimeout{30};
+constexpr int64_t kLongestBlockedHoldMs = 3000;
 // Connections don't live that long without a word; more would overflow.
 constexpr int64_t kLongestHoldMs = 24 * 60 * 60 * 1000;
 
@@ -102,6 +103,7 @@ size_t TextBytesOf(const wire::PullMessageRequestHeader& header) {
 PullProcessor::PullProcessor(const LocalBroker& self, store::MessageStore& store,
                              Metadata& metadata, ConsumerPositions& positions,
                              const Replication& replication, const PullDetours& detours,
+                             const FilterServers& filter_servers, MixedPulls& mixed,
                              TrafficStats& traffic, remoting::Dispatcher& dispatcher)
     : self_(self),
       store_(store),
@@ -109,6 +111,8 @@ PullProcessor::PullProcessor(const LocalBroker& self, store::MessageStore& store
       positions_(positions),
       replication_(replication),
       detours_(detours),
+      filter_servers_(filter_servers),
+      mixed_(mixed),
       traffic_(traffic),
       dispatcher_(dispatcher),
       hold_(
@@ -123,8 +127,10 @@ PullProcessor::PullProcessor(const LocalBroker& self, store::MessageStore& store
                {.can_serve = [this](const PullRequest& pull) { return CanServe(pull); },
                 .serve = [this](PullRequest pull) { Resume(std::move(pull)); },
                 .give_up = [this](PullRequest pull) { ReplyTryAgain(pull); }}) {
-  positions_.OnReset(
-      [this](std::string_view topic, int32_t queue_id) { hold_.ReleaseQueue(topic, queue_id); });
+  positions_.OnReset([this](std::string_view topic, int32_t queue_id) {
+    metadata_.owed().ForgetProgress(topic, queue_id);
+    hold_.ReleaseQueue(topic, queue_id);
+  });
 }
 
 PullProcessor::~PullProcessor() {
@@ -226,12 +232,12 @@ bool PullProcessor::Check(PullRequest& pull) {
   }
   const bool by_filter_server = (header.sys_flag & wire::kPullAtFilterServerFlag) != 0 &&
                                 !header.proxy_froward_client_id.empty();
-  if (by_filter_server && positions_.MayTakeBack(header.topic)) {  // FILTERSRV-3
+  if (by_filter_server && filter_servers_.MustNotServe(header.topic)) {
     return refuse(
         ResponseCode::kServiceNotAvailable,
-        fmt::format(
-            "topic[{}] may have lost messages: for some minutes its consumers pull at the broker",
-            header.topic));
+        fmt::format("the consumers of topic[{}] pull at the broker for now, because the topic may "
+                    "have lost messages or the members of a consumer group differ",
+                    header.topic));
   }
   return true;
 }
@@ -274,6 +280,24 @@ void PullProcessor::ReplyMoved(PullRequest& pull, QueueOffset to, std::string re
   pull.request.Reply(std::move(response));
 }
 
+// MEMBERS-4. Null: there is none for the pull's topic.
+const wire::SubscriptionData* PullProcessor::FindSubscription(PullRequest& pull,
+                                                              const ConsumerGroup& group,
+                                                              const GroupFilters* differing) const {
+  const wire::PullMessageRequestHeader& header = pull.header;
+  if (differing != nullptr) {
+    const ClientChannel* member =
+        metadata_.clients().FindMemberOver(header.consumer_group, pull.request.connection()->id());
+    if (member != nullptr && member->subscriptions != nullptr) {
+      const auto own = member->subscriptions->find(header.topic);
+      return own == member->subscriptions->end() ? nullptr : &own->second.data;
+    }
+    pull.lacks_own_filter = differing->DiffersIn(header.topic);
+  }
+  const auto found = group.subscriptions.find(header.topic);
+  return found == group.subscriptions.end() ? nullptr : &found->second;
+}
+
 // BROKER-11: a pull brings its subscription, or the group's heartbeats have brought it.
 bool PullProcessor::CheckSubscription(PullRequest& pull) {
   const wire::PullMessageRequestHeader& header = pull.header;
@@ -284,6 +308,10 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
            "the consumer's group info not exist, or the pull consumer is rejected by server.");
     return false;
   }
+  const GroupFilters* differing =
+      metadata_.clients().filters().FindDiffering(header.consumer_group);
+  pull.is_mixed = mixed_.IsMixed(header, differing);
+  pull.lacks_own_filter = false;
   std::string_view type = header.expression_type;
   std::string_view text = header.subscription;
   if ((header.sys_flag & wire::kPullHasSubscriptionFlag) == 0) {
@@ -306,22 +334,22 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
                          header.topic));
       return false;
     }
-    const auto subscription = group->subscriptions.find(header.topic);
-    if (subscription == group->subscriptions.end()) {
+    const wire::SubscriptionData* subscription = FindSubscription(pull, *group, differing);
+    if (subscription == nullptr) {
       RMQ_REACHED("broker: a pull of what its group has not subscribed to");
       Refuse(pull, ResponseCode::kSubscriptionNotExist,
              fmt::format("the consumer's subscription not exist: group {}, topic {}",
                          header.consumer_group, header.topic));
       return false;
     }
-    if (subscription->second.sub_version < header.sub_version) {
+    if (subscription->sub_version < header.sub_version) {
       RMQ_REACHED("broker: a pull is ahead of its heartbeat");
       Refuse(pull, ResponseCode::kSubscriptionNotLatest, "the consumer's subscription not latest");
       return false;
     }
-    type = subscription->second.expression_type;
-    if (subscription->second.class_filter_mode) type = filter::kSqlType;
-    text = subscription->second.sub_string;
+    type = subscription->expression_type;
+    if (subscription->class_filter_mode) type = filter::kSqlType;
+    text = subscription->sub_string;
   }
   auto selector = selectors_.Select(self_.config, type, text);
   if (!selector.has_value()) {
@@ -335,6 +363,7 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
 
 // A message that has come is in memory; should it not be, the reader looks for itself.
 bool PullProcessor::Wants(const PullRequest& pull, const store::MessageArrival& arrival) const {
+  if (pull.is_mixed) return true;
   if (!pull.selector.MatchesCode(arrival.tags_code)) return false;
   if (!pull.selector.looks_at_properties()) return true;
   const SelectorFilter filter(pull.selector);
@@ -347,8 +376,10 @@ bool PullProcessor::Wants(const PullRequest& pull, const store::MessageArrival& 
 }
 
 void PullProcessor::Pull(PullRequest pull) {
-  pull.needs_disk = false;
+  // A mixed pull takes a fiber as a read of the disk does, and shares the limit of those.
+  pull.needs_disk = pull.is_mixed;
   if (!CanServe(pull)) return Postpone(std::move(pull));
+  if (pull.is_mixed) return PullMixed(std::move(pull));
   const SelectorFilter filter(pull.selector);
   store::GetRequest get{.topic = pull.header.topic,
                         .queue_id = pull.header.queue_id,
@@ -397,6 +428,35 @@ void PullProcessor::Pull(PullRequest pull) {
       });
 }
 
+void PullProcessor::PullMixed(PullRequest pull) {
+  Request request = std::move(pull.request);
+  (void)dispatcher_.InFiber(
+      std::move(request), kColdReadTimeout,
+      [this, pull = std::move(pull), reading = std::shared_ptr<bool>(cold_reads_)](
+          Context& ctx, Request& own) mutable -> Answer {
+        pull.request = std::move(own);
+        Result<MixedPulls::Read> read = mixed_.ReadFor(ctx, pull);
+        reading.reset();
+        backlog_.Wake();
+        ReplyMixed(pull, std::move(read));
+        return remoting::kAnswersItself;
+      });
+}
+
+void PullProcessor::ReplyMixed(PullRequest& pull, Result<MixedPulls::Read> read) {
+  if (!read.has_value()) return Reply(pull, Fail(read.error()));
+  if (read->rewind_to.has_value()) return ReplyMoved(pull, *read->rewind_to, "OWED_MESSAGE");
+  wire::PullMessageRequestHeader& header = pull.header;
+  const bool is_blocked = read->is_blocked && read->got.next_begin.value == header.queue_offset;
+  if (is_blocked) {
+    RMQ_REACHED("broker: a pull waits before a message for another member");
+    header.suspend_timeout_millis = std::min(header.suspend_timeout_millis, kLongestBlockedHoldMs);
+  } else if (store_.MaxOffset(header.topic, header.queue_id) > QueueOffset{header.queue_offset}) {
+    pull.may_suspend = false;  // Messages may have come while it read.
+  }
+  Reply(pull, std::move(read->got), is_blocked);
+}
+
 // BROKER-118.
 bool PullProcessor::CanServe(const PullRequest& pull) const {
   return pull.request.connection()->HasRoomForAnswer() &&
@@ -413,7 +473,7 @@ void PullProcessor::ReplyTryAgain(PullRequest& pull) {
              "the pull has waited for memory or for the disk", ResponseCode::kPullRetryImmediately);
 }
 
-void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
+void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got, bool is_blocked) {
   if (!got.has_value()) {
     RMQ_REACHED("broker: a pull fails");
     return Refuse(pull, ResponseCodeOf(got.error()), got.error().ToString());
@@ -439,7 +499,8 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
   if (positions_.MayTakeBack(pull.header.topic)) {
     positions_.Answered(ReaderName(metadata_.clients(), pull), ReaderOf(pull));
   }
-  if (code == ResponseCode::kPullNotFound) return ReplyNotFound(pull, std::move(response));
+  if (code == ResponseCode::kPullNotFound || is_blocked)
+    return ReplyNotFound(pull, std::move(response));
   std::vector<Bytes> body = wire::WithoutRecordChecksums(got->messages);
   traffic_.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
                 {.messages = static_cast<uint64_t>(got->message_count),
@@ -457,7 +518,7 @@ int64_t PullProcessor::NextBroker(const PullRequest& pull, const store::GetResul
   if (self_.config.ha.elects()) {
     return detours_.BrokerIdFor(pull.request.connection()->id(), self_.runtime.clock().Now());
   }
-  if (!self_.config.slave_read_enable || got.messages.empty()) return 0;
+  if (!self_.config.slave_read_enable || got.messages.empty() || pull.is_mixed) return 0;
   if (self_.role.master() && !replication_.has_replicas()) return 0;
   // The slave would send the reader back (BROKER-52), for it has not seen what was read here.
   if (self_.role.master() && positions_.MayTakeBack(pull.header.topic)) return 0;

@@ -3,11 +3,13 @@
 // Rules: spec/wire/broker.md.
 #pragma once
 
+#include "broker/cluster/filter_servers.h"
 #include "broker/cluster/pull_detours.h"
 #include "broker/cluster/replication.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/consume/consumer_positions.h"
+#include "broker/consume/mixed_pulls.h"
 #include "broker/consume/pull_backlog.h"
 #include "broker/consume/pull_hold.h"
 #include "broker/consume/selectors.h"
@@ -22,8 +24,8 @@ class PullProcessor {
  public:
   PullProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
                 ConsumerPositions& positions, const Replication& replication,
-                const PullDetours& detours, TrafficStats& traffic,
-                remoting::Dispatcher& dispatcher);
+                const PullDetours& detours, const FilterServers& filter_servers, MixedPulls& mixed,
+                TrafficStats& traffic, remoting::Dispatcher& dispatcher);
   ~PullProcessor();
 
   Answer HandlePull(Request& request);
@@ -46,6 +48,8 @@ class PullProcessor {
  private:
   bool Check(PullRequest& pull);
   bool CheckSubscription(PullRequest& pull);
+  const wire::SubscriptionData* FindSubscription(PullRequest& pull, const ConsumerGroup& group,
+                                                 const GroupFilters* differing) const;
   bool Wants(const PullRequest& pull, const store::MessageArrival& arrival) const;
   bool FollowsReset(PullRequest& pull);
   bool TakeBack(PullRequest& pull);
@@ -55,10 +59,13 @@ class PullProcessor {
                   wire::ResponseCode code = wire::ResponseCode::kPullOffsetMoved);
   void Resume(PullRequest pull);
   void Pull(PullRequest pull);
+  void PullMixed(PullRequest pull);
+  void ReplyMixed(PullRequest& pull, Result<MixedPulls::Read> read);
   bool CanServe(const PullRequest& pull) const;
   void Postpone(PullRequest pull);
   void ReplyTryAgain(PullRequest& pull);
-  void Reply(PullRequest& pull, Result<store::GetResult> got);
+  // `is_blocked`: the pull may be held for a moment though its queue goes on (MEMBERS-10).
+  void Reply(PullRequest& pull, Result<store::GetResult> got, bool is_blocked = false);
   void ReplyNotFound(PullRequest& pull, wire::RemotingCommand response);
   static void Refuse(PullRequest& pull, wire::ResponseCode code, std::string remark);
 
@@ -68,6 +75,8 @@ class PullProcessor {
   ConsumerPositions& positions_;
   const Replication& replication_;
   const PullDetours& detours_;
+  const FilterServers& filter_servers_;
+  MixedPulls& mixed_;
   TrafficStats& traffic_;
   remoting::Dispatcher& dispatcher_;
   Selectors selectors_;

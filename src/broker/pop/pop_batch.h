@@ -45,6 +45,10 @@ class PopBatch {
   void Add(const PopTarget& from, const Bytes& record, const wire::StoredMessage& message,
            const Lease& lease, bool is_repeated = false);
 
+  // Whether the pop has left messages for other members, whose pops have to be woken.
+  [[nodiscard]] bool has_left_messages() const { return has_left_messages_; }
+  void NoteLeftMessage() { has_left_messages_ = true; }
+
   // `rest_count`: messages that were never handed out.
   [[nodiscard]] wire::PopMessageResponseHeader Header(int64_t rest_count) const;
   std::vector<Bytes> TakeMessages() { return std::move(messages_); }
@@ -60,6 +64,7 @@ class PopBatch {
   int64_t max_bytes_;
   int64_t size_bytes_ = 0;
   bool full_ = false;
+  bool has_left_messages_ = false;
   std::vector<Item> items_;
   std::vector<Bytes> messages_;
 };

@@ -9,6 +9,7 @@
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "broker/consume/selectors.h"
+#include "broker/members/owed_rules.h"
 #include "wire/java_hash.h"
 #include "wire/light_queues.h"
 #include "wire/message_properties.h"
@@ -64,6 +65,27 @@ bool Selects(const filter::MessageSelector& selector, const wire::StoredMessage&
 }
 
 }  // namespace
+
+MemberChoice::Verdict PopPicker::Picking::Judge(const wire::StoredMessage& message) const {
+  using enum MemberChoice::Verdict;
+  if (choice.has_value()) return choice->Judge(message.properties);
+  return Selects(selector, message) ? kForCaller : kUnwanted;
+}
+
+// MEMBERS-15.
+void PopPicker::UpdateChoice(Picking& picking) {
+  const Header& pop = picking.pop;
+  MemberFilters& filters = metadata_.clients().filters();
+  const GroupFilters* group = filters.FindDiffering(pop.consumer_group);
+  picking.choice.reset();
+  if (group == nullptr || group->broadcasts || !group->DiffersIn(pop.topic)) return;
+  if (metadata_.groups().FindLite(pop.consumer_group).has_value()) return;
+  filters.NotePop(pop.consumer_group, pop.topic, FilterKey::Of(pop.exp_type, pop.exp));
+  picking.filters_version = group->version;
+  picking.choice =
+      MemberChoice::ForTopic(std::make_shared<const filter::MessageSelector>(picking.selector),
+                             SelectorsOf(group->Find(pop.topic), /*with_idle=*/false));
+}
 
 std::vector<PopTarget> PopPicker::Targets(const Header& pop) {
   RMQ_SIM_ASSERT(metadata_.topics().FindReadable(pop.topic) != nullptr);
@@ -274,6 +296,7 @@ PopPicker::Order PopPicker::OrderOf(const Header& pop, const PopQueue& queue) co
 
 PopPicker::Outlook PopPicker::Look(const Header& pop, const std::vector<PopTarget>& targets) {
   const int64_t now = leases_.now();
+  const PopFilter filter = FilterOf(pop);
   Outlook outlook;
   for (const PopTarget& target : targets) {
     const QueueOffset max = store_.MaxOffset(target.topic, target.queue_id).value_or(QueueOffset{});
@@ -287,7 +310,7 @@ PopPicker::Outlook PopPicker::Look(const Header& pop, const std::vector<PopTarge
       has_new &= !order.blocked.contains(0);
       due = order.ready.empty() ? order.retry_at : now;
     } else if (queue != nullptr) {
-      due = queue->EarliestDue(FilterOf(pop)).value_or(INT64_MAX);
+      due = queue->EarliestDue(filter).value_or(INT64_MAX);
     }
     if (has_new && queue != nullptr && RoomForNew(pop, target, *queue) <= 0) {
       has_new = false;
@@ -314,7 +337,8 @@ Result<void> PopPicker::Pick(Context& ctx, const Header& pop,
   RMQ_TRY(answers_.CheckRoom());
   const wire::SubscriptionGroupConfig* group = metadata_.groups().FindAdmitted(pop.consumer_group);
   const int64_t retries = group == nullptr ? INT32_MAX : std::max(group->retry_max_times, 0);
-  Picking picking{ctx, pop, selector, batch, /*attempt_limit=*/retries + 1};
+  Picking picking{ctx, pop, selector, batch, FilterOf(pop), /*attempt_limit=*/retries + 1};
+  UpdateChoice(picking);
   for (const PopTarget& target : targets) FollowOffsets(target.key, target.queue_id);
   if (!targets.empty()) SweepAtLimit(targets.front().key, ctx.Now());
 
@@ -331,7 +355,9 @@ Result<void> PopPicker::Pick(Context& ctx, const Header& pop,
   for_each_queue(false, [&](const PopTarget& target) {
     return PickDue(picking, target, batch.room() - share_of_new);
   });
-  for_each_queue(false, [&](const PopTarget& target) { return PickNew(picking, target, {}); });
+  std::set<uint32_t> none_blocked;
+  for_each_queue(false,
+                 [&](const PopTarget& target) { return PickNew(picking, target, none_blocked); });
   for_each_queue(true, [&](const PopTarget& target) { return PickInOrder(picking, target); });
   for_each_queue(false,
                  [&](const PopTarget& target) { return PickDue(picking, target, batch.room()); });
@@ -366,8 +392,7 @@ Result<void> PopPicker::PickDue(Picking& picking, const PopTarget& target, int32
   RMQ_ASSERT(!IsInOrder(picking.pop, target));
   PopQueue* const queue = leases_.Find(target.key, target.queue_id);
   if (queue == nullptr || count <= 0) return {};
-  const PopFilter filter = FilterOf(picking.pop);
-  for (const Lease& lease : queue->Due(leases_.now(), static_cast<size_t>(count), filter)) {
+  for (const Lease& lease : queue->Due(leases_.now(), static_cast<size_t>(count), picking.filter)) {
     // A lease of this very pop may be over after a slow read.
     const auto is_in_batch = [&](const PopBatch::Item& item) {
       return item.offset == lease.offset && item.queue_id == target.queue_id_in_handle() &&
@@ -416,8 +441,9 @@ PopPicker::Redelivery PopPicker::Reject(const Picking& picking, const PopTarget&
                                         const wire::StoredMessage& message) {
   const Header& pop = picking.pop;
   const int64_t offset = target.OffsetOf(message);
-  leases_.Find(target.key, target.queue_id)->NoteRejection(offset, FilterOf(pop));
-  if (IsOfTopic(pop, target, message) && picking.ctx.Now() >= next_warning_) {
+  leases_.Find(target.key, target.queue_id)->NoteRejection(offset, picking.filter);
+  const bool is_expected = picking.Judge(message) == MemberChoice::Verdict::kOwed;
+  if (!is_expected && IsOfTopic(pop, target, message) && picking.ctx.Now() >= next_warning_) {
     next_warning_ = picking.ctx.Now() + kPauseBetweenFilterWarnings;
     RMQ_LOG(self_.runtime.log(), kWarn, "broker",
             "consumer group {} has not acknowledged offset {} of {} queue {}, and now pops with a "
@@ -472,9 +498,13 @@ Result<PopPicker::Redelivery> PopPicker::Redeliver(Picking& picking, const PopTa
   if (lease.attempts() > 0 && attempts >= picking.attempt_limit && !is_repeated) {
     return DeadLetter(picking, target, message, static_cast<uint32_t>(attempts));
   }
-  if (!Selects(picking.selector, message)) {
-    const bool is_owed = lease.deliveries > 0 || target.has_retries();
-    return is_owed ? Reject(picking, target, message) : Finish(target, lease.offset);
+  UpdateChoice(picking);
+  if (const auto verdict = picking.Judge(message); verdict != MemberChoice::Verdict::kForCaller) {
+    if (verdict == MemberChoice::Verdict::kOwed || lease.deliveries > 0 || target.has_retries()) {
+      return Reject(picking, target, message);
+    }
+    ReportUnselected(dropped_, picking.pop.consumer_group, target.topic, message.properties);
+    return Finish(target, lease.offset);
   }
   if (!picking.batch.MakeRoomFor(got.messages[0].size())) return Redelivery::kNotNow;
   RMQ_SOMETIMES("broker: a popped message comes again", lease.deliveries > 0);
@@ -486,10 +516,22 @@ Result<PopPicker::Redelivery> PopPicker::Redeliver(Picking& picking, const PopTa
   return Redelivery::kInBatch;
 }
 
+// MEMBERS-15. The filters may have changed during the read, and then later pops must judge anew.
+void PopPicker::LeaveForOthers(Picking& picking, const PopTarget& target,
+                               const std::vector<int64_t>& offsets) {
+  RMQ_REACHED("broker: a pop leaves messages for another member");
+  picking.batch.NoteLeftMessage();
+  if (metadata_.clients().filters().VersionOf(picking.pop.consumer_group) !=
+      picking.filters_version)
+    return;
+  PopQueue& queue = *leases_.Find(target.key, target.queue_id);
+  for (const int64_t offset : offsets) queue.NoteRejection(offset, picking.filter);
+}
+
 // Messages of `blocked` groups become pending without a delivery. So do retries that are not for
-// this pop.
+// this pop, and owed messages, whose message groups a pop in order adds to `blocked`.
 Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
-                                const std::set<uint32_t>& blocked) {
+                                std::set<uint32_t>& blocked) {
   const SelectorFilter filter(picking.selector);
   PopBatch& batch = picking.batch;
   for (int reads = 0; reads < kMostReadsOfOneQueue && batch.room() > 0; ++reads) {
@@ -501,13 +543,16 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
                                              RoomForNew(picking.pop, target, *queue),
                                              static_cast<int64_t>(leases_.max_lease_count())});
     if (count <= 0 || store_.MaxOffset(target.topic, target.queue_id) <= from) break;
+    UpdateChoice(picking);
+    const store::MessageFilter* wanted = &filter;
+    if (picking.choice.has_value()) wanted = &*picking.choice;
     RMQ_TRY(const store::GetResult got,
             store_.Get(picking.ctx, {.topic = target.topic,
                                      .queue_id = target.queue_id,
                                      .from = from,
                                      .max_count = static_cast<int32_t>(count),
                                      .max_bytes = batch.room_bytes(),
-                                     .filter = target.has_retries() ? nullptr : &filter}));
+                                     .filter = target.has_retries() ? nullptr : wanted}));
     RMQ_TRY(answers_.CheckRoom());
     queue = leases_.Find(target.key, target.queue_id);
     if (queue == nullptr || queue->begun() != begun || got.next_begin <= from) break;
@@ -521,6 +566,7 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
     }
     QueueOffset next = got.next_begin;
     LeaseWriter writer;
+    std::vector<int64_t> owed;
     for (size_t i = 0; i < messages.size(); ++i) {
       Lease lease{.offset = target.OffsetOf(messages[i])};
       RMQ_SIM_ASSERT(lease.offset >= from.value);
@@ -536,9 +582,15 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
         break;
       }
       RMQ_SOMETIMES("broker: a message waits behind its message group", waits);
+      // The store has applied the filter of a group whose members are alike.
       const bool is_for_this_pop =
-          !target.has_retries() ||
-          (IsOfTopic(picking.pop, target, messages[i]) && Selects(picking.selector, messages[i]));
+          (!target.has_retries() && !picking.choice.has_value()) ||
+          (IsOfTopic(picking.pop, target, messages[i]) &&
+           picking.Judge(messages[i]) == MemberChoice::Verdict::kForCaller);
+      if (!is_for_this_pop && !target.has_retries()) {
+        owed.push_back(lease.offset);
+        if (IsInOrder(picking.pop)) blocked.insert(lease.message_group);
+      }
       if (!waits && is_for_this_pop) {
         lease = Delivery(picking, lease);
         batch.Add(target, got.messages[i], messages[i], lease);
@@ -554,6 +606,7 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
                     .next = next.value,
                     .leases = writer.Finish()});
     RMQ_SIM_ASSERT(leases_.Find(target.key, target.queue_id)->next() == next.value);
+    if (!owed.empty()) LeaveForOthers(picking, target, owed);
     if (next != got.next_begin) break;
   }
   return {};

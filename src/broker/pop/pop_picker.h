@@ -1,7 +1,7 @@
 // PopPicker chooses the messages of one pop, and leases them: due ones and new ones, in order if
 // the pop asks for that. Only one pop of a group and a topic is picked at a time. Acks,
 // operators' changes and pops of the group's other topics may come during its reads. One executor.
-// Rules: POP-4 to POP-10, POP-18 to POP-20, POP-28.
+// Rules: POP-4 to POP-10, POP-18 to POP-20, POP-28, MEMBERS-15.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,15 @@
 #include <string>
 #include <vector>
 
+#include <optional>
 #include "broker/cluster/group_starts.h"
 #include "broker/common/local_broker.h"
+#include "broker/members/member_choice.h"
 #include "broker/pop/lease_answers.h"
 #include "broker/pop/pop_batch.h"
 #include "broker/pop/pop_target.h"
 #include "broker/produce/retry_processor.h"
+#include "broker/stats/dropped_messages.h"
 #include "broker/tables/metadata.h"
 #include "filter/message_selector.h"
 #include "store/message_store.h"
@@ -33,14 +36,16 @@ class PopPicker {
 
   // All outlive it.
   PopPicker(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-            const LeaseAnswers& answers, RetryProcessor& retries, GroupStarts& starts)
+            const LeaseAnswers& answers, RetryProcessor& retries, GroupStarts& starts,
+            DroppedMessages& dropped)
       : self_(self),
         store_(store),
         metadata_(metadata),
         leases_(metadata.leases()),
         answers_(answers),
         retries_(retries),
-        starts_(starts) {}
+        starts_(starts),
+        dropped_(dropped) {}
 
   // The queues of `pop`, in the order in which it reads them. REQUIRES: its topic exists.
   std::vector<PopTarget> Targets(const Header& pop);
@@ -63,7 +68,13 @@ class PopPicker {
     const Header& pop;
     const filter::MessageSelector& selector;
     PopBatch& batch;
+    PopFilter filter;
     int64_t attempt_limit = 0;
+    // Set if the group differs in the topic. It is made anew for each read.
+    std::optional<MemberChoice> choice = std::nullopt;
+    uint64_t filters_version = 0;  // of `choice`
+
+    [[nodiscard]] MemberChoice::Verdict Judge(const wire::StoredMessage& message) const;
   };
   // The pending messages of a queue, as a pop in order sees them.
   struct Order {
@@ -89,6 +100,7 @@ class PopPicker {
   [[nodiscard]] Order OrderOf(const Header& pop, const PopQueue& queue) const;
   [[nodiscard]] int64_t RoomForNew(const Header& pop, const PopTarget& target,
                                    const PopQueue& queue) const;
+  void UpdateChoice(Picking& picking);
   Result<void> PickInOrder(Picking& picking, const PopTarget& target);
   Result<void> PickDue(Picking& picking, const PopTarget& target, int32_t count);
   Result<Redelivery> Redeliver(Picking& picking, const PopTarget& target, const Lease& lease);
@@ -98,8 +110,9 @@ class PopPicker {
   Redelivery Reject(const Picking& picking, const PopTarget& target,
                     const wire::StoredMessage& message);
   [[nodiscard]] const Lease* FindLease(const PopTarget& target, int64_t offset) const;
-  Result<void> PickNew(Picking& picking, const PopTarget& target,
-                       const std::set<uint32_t>& blocked);
+  void LeaveForOthers(Picking& picking, const PopTarget& target,
+                      const std::vector<int64_t>& offsets);
+  Result<void> PickNew(Picking& picking, const PopTarget& target, std::set<uint32_t>& blocked);
   [[nodiscard]] Lease Delivery(const Picking& picking, Lease lease) const;
 
   const LocalBroker& self_;
@@ -109,6 +122,7 @@ class PopPicker {
   const LeaseAnswers& answers_;
   RetryProcessor& retries_;
   GroupStarts& starts_;
+  DroppedMessages& dropped_;
   std::set<std::string> unbegun_;  // keys of light queues whose pops wait for their states
   uint64_t turn_ = 0;
   Tick next_sweep_;

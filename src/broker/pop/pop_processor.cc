@@ -52,15 +52,15 @@ size_t TextBytesOf(const PopRequest& pop) {
 }  // namespace
 
 PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-                           RetryProcessor& retries, GroupStarts& starts, TrafficStats& traffic)
+                           RetryProcessor& retries, GroupStarts& starts, Stats& stats)
     : self_(self),
       store_(store),
       metadata_(metadata),
       leases_(metadata.leases()),
-      traffic_(traffic),
+      traffic_(stats.traffic),
       answers_(self.runtime.executor(), leases_),
       holders_(leases_, metadata.grace_periods(), [this](std::string_view key) { Wake(key); }),
-      picker_(self, store, metadata, answers_, retries, starts),
+      picker_(self, store, metadata, answers_, retries, starts, stats.dropped),
       hold_(
           self.runtime.executor(), self.requests,
           [this](Context& ctx, PopRequest& pop) { return Attempt(ctx, pop); },
@@ -221,6 +221,7 @@ Answer PopProcessor::Notify(Request& request) {
                           .topic = std::move(asked.topic),
                           .queue_id = asked.queue_id,
                           .poll_time = asked.poll_time,
+                          .exp = is_lite ? std::string() : std::move(asked.exp),
                           .order = is_lite ? true : asked.order,
                           .attempt_id = std::move(asked.attempt_id)},
                .lite_client = is_lite ? std::optional(std::move(asked.client_id)) : std::nullopt});
@@ -310,6 +311,7 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
     PopBatch batch(header, self_.config.broker_name, leases_.PopTime());
     if (picked.has_value()) picked = picker_.Pick(ctx, header, pop.selector, targets, batch);
     PopPicker::Outlook outlook = picker_.Look(header, targets);
+    if (batch.has_left_messages()) hold_.Wake(header.topic, header.consumer_group);
     if (is_lite) outlook = {.has_messages = lite_.Return(pop, targets, batch.items())};
     if (!batch.items().empty()) {
       Deliver(pop, batch, outlook.rest_count);

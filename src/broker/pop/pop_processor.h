@@ -13,7 +13,7 @@
 #include "broker/pop/pop_attempts.h"
 #include "broker/pop/pop_hold.h"
 #include "broker/pop/pop_picker.h"
-#include "broker/stats/traffic_stats.h"
+#include "broker/stats/stats.h"
 
 namespace rmq::broker {
 
@@ -21,7 +21,7 @@ class PopProcessor {
  public:
   // All outlive it.
   PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-               RetryProcessor& retries, GroupStarts& starts, TrafficStats& traffic);
+               RetryProcessor& retries, GroupStarts& starts, Stats& stats);
   ~PopProcessor();
 
   Answer Pop(Request& request);

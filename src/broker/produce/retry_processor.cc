@@ -50,6 +50,12 @@ void WaitForTimer(store::MessageToStore& message, WallTime until) {
   message.properties = properties.ToString();
 }
 
+// A copy that no slave has counts, too. The consumer would else send it anew, and it would come
+// twice.
+bool IsStoredAgain(store::PutStatus status) {
+  return store::IsWritten(status) && status != store::PutStatus::kFlushDiskTimeout;
+}
+
 // Clients name a message by its uniq id, by its place, or not at all.
 bool MayBeNamed(const wire::StoredMessage& message, std::string_view id) {
   const auto place = wire::OffsetMessageId::Parse(id);
@@ -116,7 +122,7 @@ Result<void> RetryProcessor::PutCopy(Context& ctx, const wire::StoredMessage& or
   const wire::TopicConfig& config =
       metadata_.topics().CreateForGroup(topic, 1, /*unit_mode=*/false);
   RMQ_TRY(const store::PutResult put, intake_.Put(ctx, CopyForRetry(original, config, 0)));
-  if (!store::IsWritten(put.status) || put.status == store::PutStatus::kFlushDiskTimeout) {
+  if (!IsStoredAgain(put.status)) {
     return Fail(ErrorCode::kUnavailable, "the message could not be stored in " + topic);
   }
   return {};
@@ -153,11 +159,8 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   if (group.retry_queue_nums <= 0) {
     const Bytes record =
         AwaitMessageAt(ctx, store_, CommitLogOffset{header.offset}).value_or(Bytes());
-    const auto failed = wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{});
-    const std::string detail = fmt::format("consumer group {} has retryQueueNums=0", header.group);
-    stats_.dropped.Report(
-        DropReason::kNoRetryQueue,
-        {.topic = failed.topic, .properties = failed.properties, .detail = detail});
+    ReportWithoutRetryQueue(
+        header.group, wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{}));
     return request.Ok();
   }
   const wire::TopicConfig* retries = metadata_.topics().Find(wire::RetryTopic(header.group));
@@ -166,7 +169,6 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
         ResponseCode::kNoPermission,
         fmt::format("the topic[{}] sending message is forbidden", retries->topic_name));
   }
-  const int32_t limit = header.max_reconsume_times.value_or(group.retry_max_times);
   const auto record = AwaitMessageAt(ctx, store_, CommitLogOffset{header.offset});
   if (!record.has_value()) {
     RMQ_REACHED("broker: a message is sent back that is gone");
@@ -184,34 +186,66 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
         fmt::format("message {} is no longer at offset {}", header.origin_msg_id, header.offset));
   }
 
-  const bool give_up = original->reconsume_times >= limit || header.delay_level < 0;
+  const auto status = PutForRetry(ctx, header, group, *original, guard_.UserOf(request));
+  if (!status.has_value()) return RefuseFor(request, status.error());
+  if (IsStoredAgain(*status)) return request.Ok();
+  return request.Refuse(ResponseCodeOf(*status), "the message could not be stored again");
+}
+
+Result<void> RetryProcessor::RetryFailed(Context& ctx, const std::string& group,
+                                         const wire::StoredMessage& failed) {
+  const wire::SubscriptionGroupConfig* found = metadata_.groups().FindAdmitted(group);
+  if (found == nullptr) return Fail(ErrorCode::kNotFound, "the consumer group has been deleted");
+  if (found->retry_queue_nums <= 0) {
+    ReportWithoutRetryQueue(group, failed);
+    return {};
+  }
+  const wire::SubscriptionGroupConfig settings = *found;  // It may be deleted during the write.
+  RMQ_TRY(const store::PutStatus status,
+          PutForRetry(ctx, {.group = group}, settings, failed, /*user=*/{}));
+  if (IsStoredAgain(status)) return {};
+  return Fail(ErrorCode::kUnavailable, "the message could not be stored for a retry");
+}
+
+void RetryProcessor::ReportWithoutRetryQueue(std::string_view group,
+                                             const wire::StoredMessage& failed) {
+  const std::string detail = fmt::format("consumer group {} has retryQueueNums=0", group);
+  stats_.dropped.Report(DropReason::kNoRetryQueue,
+                        {.topic = failed.topic, .properties = failed.properties, .detail = detail});
+}
+
+// Stores the copy in the group's retry topic, or among its dead letters.
+Result<store::PutStatus> RetryProcessor::PutForRetry(
+    Context& ctx, const wire::ConsumerSendMsgBackRequestHeader& header,
+    const wire::SubscriptionGroupConfig& group, const wire::StoredMessage& original,
+    const std::string& user) {
+  const int32_t limit = header.max_reconsume_times.value_or(group.retry_max_times);
+  const bool give_up = original.reconsume_times >= limit || header.delay_level < 0;
   RMQ_SOMETIMES("broker: a message is sent back once too often", give_up);
   const wire::TopicConfig& topic = metadata_.topics().CreateForGroup(
       give_up ? wire::DlqTopic(header.group) : wire::RetryTopic(header.group),
       give_up ? 1 : group.retry_queue_nums, !give_up && header.unit_mode);
-  const int32_t times = std::clamp(original->reconsume_times, 0, INT32_MAX - kFirstRetryLevel);
+  const int32_t times = std::clamp(original.reconsume_times, 0, INT32_MAX - kFirstRetryLevel);
   const int32_t asked = header.delay_level == 0 ? kFirstRetryLevel + times : header.delay_level;
-  store::MessageToStore copy = CopyForRetry(*original, topic, give_up ? 0 : asked);
+  store::MessageToStore copy = CopyForRetry(original, topic, give_up ? 0 : asked);
   const std::optional<int64_t> wait = WaitByPolicy(group.group_retry_policy, times);
   if (wait.has_value() && !give_up && header.delay_level == 0 && self_.config.timer_wheel_enable) {
     const int64_t longest = int64_t{self_.config.timer_max_delay_sec} * 1000;
     WaitForTimer(copy, WallTime{self_.now().ms + std::clamp<int64_t>(*wait, 0, longest)});
   }
-  const auto put = intake_.Put(ctx, std::move(copy), guard_.UserOf(request));
+  const auto put = intake_.Put(ctx, std::move(copy), user);
   RMQ_SOMETIMES("broker: what is sent back can't be stored", !put.has_value());
-  if (!put.has_value()) return RefuseFor(request, put.error());
-  // Without a slave the consumer would send it anew, and it would come twice.
-  if (store::IsWritten(put->status) && put->status != store::PutStatus::kFlushDiskTimeout) {
-    const wire::PropertiesView properties(original->properties);
+  if (!put.has_value()) return Fail(put.error());
+  if (IsStoredAgain(put->status)) {
+    const wire::PropertiesView properties(original.properties);
     const std::string_view first_topic =
-        wire::IsRetryOrDlqTopic(original->topic)
-            ? properties.Find(wire::kPropertyRetryTopic).value_or(original->topic)
-            : original->topic;
+        wire::IsRetryOrDlqTopic(original.topic)
+            ? properties.Find(wire::kPropertyRetryTopic).value_or(original.topic)
+            : original.topic;
     stats_.traffic.SentBack(header.group, first_topic);
-    if (give_up) ReportDeadLetter(stats_, header.group, first_topic, original->properties);
-    return request.Ok();
+    if (give_up) ReportDeadLetter(stats_, header.group, first_topic, original.properties);
   }
-  return request.Refuse(ResponseCodeOf(put->status), "the message could not be stored again");
+  return put->status;
 }
 
 }  // namespace rmq::broker

@@ -12,6 +12,7 @@
 #include "broker/tables/rewinder.h"
 #include "store/message_store.h"
 #include "wire/message.h"
+#include "wire/send_headers.h"
 
 namespace rmq::broker {
 
@@ -37,8 +38,17 @@ class RetryProcessor {
                           uint32_t attempts);
   // POP-21: stores a message of a pop retry topic in the retry topic of `group`, without a delay.
   Result<void> Retry(Context& ctx, const std::string& group, wire::StoredMessage original);
+  // MEMBERS-8: does what SendBack does, for a message that a member has failed to consume.
+  Result<void> RetryFailed(Context& ctx, const std::string& group,
+                           const wire::StoredMessage& failed);
 
  private:
+  void ReportWithoutRetryQueue(std::string_view group, const wire::StoredMessage& failed);
+  Result<store::PutStatus> PutForRetry(Context& ctx,
+                                       const wire::ConsumerSendMsgBackRequestHeader& header,
+                                       const wire::SubscriptionGroupConfig& group,
+                                       const wire::StoredMessage& original,
+                                       const std::string& user);
   Result<void> PutCopy(Context& ctx, const wire::StoredMessage& original, const std::string& topic);
   store::MessageToStore CopyForRetry(const wire::StoredMessage& original,
                                      const wire::TopicConfig& topic, int32_t delay_level);

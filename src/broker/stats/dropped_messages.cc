@@ -32,6 +32,7 @@ constexpr std::array kDropKinds = std::to_array<DropKind>({
     {"dead_lettered", LogLevel::kWarn},
     {"no_retry_queue", LogLevel::kWarn},
     {"oneway_refused", LogLevel::kWarn},
+    {"no_member_selects", LogLevel::kWarn},
     {"left_by_apache", LogLevel::kError},
 });
 static_assert(kDropKinds.size() == static_cast<size_t>(DropReason::kLeftByApache) + 1);

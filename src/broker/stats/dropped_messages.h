@@ -28,6 +28,7 @@ enum class DropReason : uint8_t {
   kDeadLettered,         // A group has used up its retries. It is in the group's %DLQ% topic.
   kNoRetryQueue,         // A group without retry queues sent it back.
   kOnewayRefused,        // A one-way send was refused, which its producer does not learn.
+  kNoMemberSelects,      // It has waited for a member with another filter, which is gone.
   kLeftByApache,         // It waited in state that only Apache's broker reads (BROKER-107).
 };
 

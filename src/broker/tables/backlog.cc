@@ -34,6 +34,19 @@ void CountPending(const PopQueue& popped, const store::QueueInfo& queue, Backlog
   }
 }
 
+// MEMBERS-17: of the messages before the furthest commit, only the owed ones are left.
+void CountOwed(const OwedMessages& owed, std::string_view group, const store::QueueInfo& queue,
+               Backlog& backlog) {
+  const GroupQueue of_group{std::string(group), queue.topic, queue.queue_id};
+  const std::optional<int64_t> furthest = owed.FurthestCommit(of_group);
+  if (!furthest.has_value()) return;
+  backlog.next = std::clamp(QueueOffset{*furthest}, backlog.first, queue.max);
+  backlog.pending_count = owed.CountBetween(of_group, backlog.first.value, backlog.next.value);
+  backlog.first =
+      std::min(backlog.next, QueueOffset{owed.FirstFrom(of_group, backlog.first.value)});
+  backlog.consumed = backlog.next + -backlog.pending_count;
+}
+
 bool IsRemovedQueue(Metadata& metadata, const store::QueueInfo& queue) {
   const wire::TopicConfig* topic = metadata.topics().Find(queue.topic);
   return topic != nullptr &&
@@ -57,6 +70,7 @@ Backlog BacklogIn(Metadata& metadata, std::string_view group, const store::Queue
   backlog.is_exempt = !backlog.consumed.has_value() && IsRemovedQueue(metadata, queue);
   const QueueOffset start = backlog.is_exempt ? queue.max : queue.min;
   backlog.first = backlog.next = std::clamp(backlog.consumed.value_or(start), queue.min, queue.max);
+  if (!metadata.owed().is_unused()) CountOwed(metadata.owed(), group, queue, backlog);
   return backlog;
 }
 
@@ -81,15 +95,8 @@ bool IsStillConsumed(Metadata& metadata, std::string_view group, std::string_vie
   const ConsumerGroup* online = metadata.clients().FindConsumers(group);
   if (online == nullptr || online->subscriptions.empty()) return true;
   if (topic == wire::RetryTopic(group) || wire::IsLmq(topic)) return true;
-  // The group's subscriptions are those of the last heartbeat, and other members may have more.
-  const auto is_subscribed = [&](std::string_view name) {
-    return online->subscriptions.contains(name) ||
-           std::ranges::any_of(online->named_subscriptions, [&](const auto& member) {
-             return std::ranges::count(member.second, name, &wire::SimpleSubscriptionData::topic) >
-                    0;
-           });
-  };
-  return is_subscribed(topic) || is_subscribed(wire::NormalTopic(topic, group));
+  return online->subscriptions.contains(topic) ||
+         online->subscriptions.contains(wire::NormalTopic(topic, group));
 }
 
 Consumers::Consumers(Metadata& metadata) : metadata_(metadata) {

@@ -26,9 +26,9 @@ namespace rmq::broker {
 struct Backlog {
   int32_t queue_id = 0;
   QueueOffset first;
-  QueueOffset next;  // For a group that pulls, it is `first`.
+  QueueOffset next;  // For a group that pulls, it is `first` unless messages are owed.
   QueueOffset end;
-  int64_t pending_count = 0;  // popped, and not acknowledged
+  int64_t pending_count = 0;  // popped and not acknowledged, or owed (MEMBERS-6)
   // The offset that stands for the group's progress in reports which have only one. It may lie
   // outside of the queue. Empty: the group has not begun in this queue.
   std::optional<QueueOffset> consumed;

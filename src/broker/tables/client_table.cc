@@ -3,72 +3,69 @@
 #include <algorithm>
 #include <utility>
 
+#include <ranges>
 #include "base/marks.h"
 
 namespace rmq::broker {
 namespace {
-
-// A version is a time. One member's change of mind counts, whatever its clock says by now; between
-// members the newest counts (BROKER-33): also one named before, for the group may have forgotten
-// the topic meanwhile and learned of it anew from a member with an older one.
-bool Counts(const wire::SubscriptionData& subscription, const wire::SubscriptionData& present,
-            std::map<std::string, int64_t>& named_by_member) {
-  const bool is_newer = subscription.sub_version > present.sub_version;
-  const auto [named, is_first] =
-      named_by_member.try_emplace(subscription.topic, subscription.sub_version);
-  if (is_first) return is_newer;
-  const int64_t before = std::exchange(named->second, subscription.sub_version);
-  return is_newer || before != subscription.sub_version;
-}
 
 struct SubscriptionChange {
   bool topics = false;  // came or went
   bool any = false;     // also the tags of one
 };
 
-// Takes over what counts; forgets topics that are no longer subscribed.
-SubscriptionChange UpdateSubscriptions(ConsumerGroup& group, const std::string& client_id,
-                                       const std::vector<wire::SubscriptionData>& data) {
+std::shared_ptr<const MemberSubscriptions> SubscriptionsIn(const wire::ConsumerData& data) {
+  auto named = std::make_shared<MemberSubscriptions>();
+  for (const wire::SubscriptionData& one : data.subscription_data_set) {
+    (*named)[one.topic] = {.data = one, .key = FilterKey::Of(one)};
+  }
+  return named;
+}
+
+// The version stays the newest, because pulls of other members would else be of no known version.
+void SetSubscription(wire::SubscriptionData& present, const wire::SubscriptionData& subscription) {
+  const int64_t newest = std::max(subscription.sub_version, present.sub_version);
+  present = subscription;
+  present.sub_version = newest;
+}
+
+// BROKER-33. A version is a time. A member's change of mind takes effect whatever its clock says by
+// now, and between members the newest version does.
+SubscriptionChange AdoptSubscriptions(ConsumerGroup& group, const MemberSubscriptions* before,
+                                      const MemberSubscriptions& now) {
   SubscriptionChange changed;
-  std::set<std::string, std::less<>> named;
-  std::map<std::string, int64_t>& named_by_member = group.named_versions[client_id];
-  for (const wire::SubscriptionData& subscription : data) {
-    named.insert(subscription.topic);
-    const auto [found, is_new] = group.subscriptions.try_emplace(subscription.topic, subscription);
-    const bool counts = Counts(subscription, found->second, named_by_member);
-    if (is_new) {
-      changed.topics = true;
-    } else if (counts) {
-      changed.any |= found->second.sub_string != subscription.sub_string;
-      const int64_t newest = std::max(subscription.sub_version, found->second.sub_version);
-      found->second = subscription;
-      found->second.sub_version = newest;  // Else pulls of other members were of no known version.
+  changed.topics =
+      before != nullptr && !std::ranges::equal(*before | std::views::keys, now | std::views::keys);
+  for (const auto& [topic, named] : now) {
+    const auto [present, is_new] = group.subscriptions.try_emplace(topic, named.data);
+    changed.topics |= is_new;
+    const bool has_changed_mind = before != nullptr && before->contains(topic) &&
+                                  before->at(topic).data.sub_version != named.data.sub_version;
+    if (has_changed_mind || named.data.sub_version > present->second.sub_version) {
+      changed.any |= present->second.sub_string != named.data.sub_string;
+      SetSubscription(present->second, named.data);
     }
   }
-  changed.topics |= std::erase_if(group.subscriptions, [&](const auto& entry) {
-                      return !named.contains(entry.first);
-                    }) > 0;
-  std::erase_if(named_by_member, [&](const auto& entry) { return !named.contains(entry.first); });
   changed.any |= changed.topics;
-  std::vector<wire::SimpleSubscriptionData>& own = group.named_subscriptions[client_id];
-  own.clear();
-  for (const wire::SubscriptionData& one : data) {
-    own.push_back({one.sub_string, one.expression_type, one.topic});
-  }
-  std::ranges::sort(own, {}, &wire::SimpleSubscriptionData::topic);
   return changed;
 }
 
-// Whether the group knows everything that a member has named last (BROKER-32): heartbeats of others
-// may have taken a topic away, or have brought it back with an older version.
-bool HasWhatWasNamed(const ConsumerGroup& group, const std::string& client_id) {
-  const auto named = group.named_versions.find(client_id);
-  if (named == group.named_versions.end()) return false;
-  return std::ranges::all_of(named->second, [&](const auto& topic_and_version) {
-    const auto present = group.subscriptions.find(topic_and_version.first);
-    return present != group.subscriptions.end() &&
-           present->second.sub_version >= topic_and_version.second;
-  });
+// A member no longer has `former`. The group keeps only subscriptions that a member has.
+void DropSubscriptions(ConsumerGroup& group, const GroupFilters* known,
+                       const MemberSubscriptions& former) {
+  for (const auto& [topic, named] : former) {
+    const TopicFilters* filters = known == nullptr ? nullptr : known->Find(topic);
+    if (filters == nullptr || filters->member_count == 0) {
+      group.subscriptions.erase(topic);
+      continue;
+    }
+    wire::SubscriptionData& present = group.subscriptions.at(topic);
+    const auto kept = filters->filters.find(FilterKey::Of(present));
+    if (kept != filters->filters.end() && kept->second.member_count > 0) continue;
+    const auto has_members = [](const auto& filter) { return filter.second.member_count > 0; };
+    SetSubscription(present,
+                    std::ranges::find_if(filters->filters, has_members)->second.subscription);
+  }
 }
 
 // end(): the client is no member over this connection.
@@ -109,7 +106,9 @@ const ClientChannel* ConsumerGroup::FindMember(std::string_view client_id) const
 bool ClientTable::Join(Members& members, Membership what, const ClientChannel& channel) {
   const auto known = FindOver(*channel.connection, members, channel.client_id);
   if (known != members.end()) {
+    auto subscriptions = std::move(known->second.subscriptions);
     known->second = channel;
+    known->second.subscriptions = std::move(subscriptions);
     return false;
   }
   const bool is_new = !members.contains(channel.client_id);
@@ -118,12 +117,12 @@ bool ClientTable::Join(Members& members, Membership what, const ClientChannel& c
   return is_new;
 }
 
-// True: a member has left. A client that is no member over `connection` has lost its own
+// Returns the members that have left. A client that is no member over `connection` has lost its own
 // connection, and the broker may not know that yet. It then leaves over all connections.
-bool ClientTable::Leave(Members& members, const Membership& what,
-                        const remoting::Connection& connection) {
+std::vector<ClientChannel> ClientTable::Leave(Members& members, const Membership& what,
+                                              const remoting::Connection& connection) {
   auto [first, last] = members.equal_range(what.client_id);
-  if (first == last) return false;
+  std::vector<ClientChannel> left;
   if (const auto own = FindOver(connection, members, what.client_id); own != members.end()) {
     first = own;
     last = std::next(own);
@@ -133,9 +132,10 @@ bool ClientTable::Leave(Members& members, const Membership& what,
     std::set<Membership>& of_connection = memberships_[id];
     of_connection.erase(what);
     if (of_connection.empty()) memberships_.erase(id);
+    left.push_back(std::move(member->second));
   }
   members.erase(first, last);
-  return true;
+  return left;
 }
 
 // In broadcasting everybody has all queues, whoever else is there.
@@ -162,12 +162,20 @@ bool ClientTable::RegisterConsumer(const ClientChannel& channel, const wire::Con
   const bool is_new =
       Join(group.members,
            {.consumes = true, .group = data.group_name, .client_id = channel.client_id}, channel);
+  ClientChannel& member = FindOver(*channel.connection, group.members, channel.client_id)->second;
+  member.consume_type = data.consume_type;
+  member.consume_from_where = data.consume_from_where;
   SubscriptionChange changed;
   if (!without_subscriptions) {
-    changed = UpdateSubscriptions(group, channel.client_id, data.subscription_data_set);
+    const auto before = std::exchange(member.subscriptions, SubscriptionsIn(data));
+    filters_.Replace(data.group_name, data.message_model == wire::MessageModel::kBroadcasting,
+                     before.get(), member.subscriptions.get(), MemberFilters::End::kChanged);
+    changed = AdoptSubscriptions(group, before.get(), *member.subscriptions);
+    if (before != nullptr) DropSubscriptions(group, filters_.Find(data.group_name), *before);
   }
+  const bool has_named = member.subscriptions != nullptr;
   if (tell && (is_new || changed.topics)) HasChanged(data.group_name, group);
-  return changed.any || !HasWhatWasNamed(group, channel.client_id);
+  return changed.any || !has_named;
 }
 
 void ClientTable::Tell(std::string_view name) {
@@ -191,8 +199,11 @@ void ClientTable::UnregisterConsumer(std::string_view name, std::string_view cli
   const auto group = consumers_.find(name);
   const Membership what{
       .consumes = true, .group = std::string(name), .client_id = std::string(client_id)};
-  if (group == consumers_.end() || !Leave(group->second.members, what, connection)) return;
-  HasLeft(group, client_id);
+  if (group == consumers_.end()) return;
+  const std::vector<ClientChannel> left = Leave(group->second.members, what, connection);
+  for (const ClientChannel& member : left)
+    Unsubscribe(group, member, MemberFilters::End::kUnregistered);
+  if (!left.empty()) HasLeft(group);
 }
 
 void ClientTable::UnregisterProducer(std::string_view group, std::string_view client_id,
@@ -211,15 +222,17 @@ void ClientTable::UnregisterProducer(std::string_view group, std::string_view cl
   if (found->second.empty()) producers_.erase(found);
 }
 
-void ClientTable::HasLeft(ConsumerGroups::iterator group, std::string_view client_id) {
-  const Members& members = group->second.members;
-  const auto named = group->second.named_versions.find(client_id);
-  if (named != group->second.named_versions.end() && !members.contains(client_id)) {
-    group->second.named_subscriptions.erase(named->first);
-    group->second.named_versions.erase(named);
-  }
+void ClientTable::Unsubscribe(ConsumerGroups::iterator group, const ClientChannel& member,
+                              MemberFilters::End end) {
+  if (member.subscriptions == nullptr) return;
+  const bool broadcasts = group->second.message_model == wire::MessageModel::kBroadcasting;
+  filters_.Replace(group->first, broadcasts, member.subscriptions.get(), nullptr, end);
+  DropSubscriptions(group->second, filters_.Find(group->first), *member.subscriptions);
+}
+
+void ClientTable::HasLeft(ConsumerGroups::iterator group) {
   HasChanged(group->first, group->second);
-  if (members.empty()) consumers_.erase(group);
+  if (group->second.members.empty()) consumers_.erase(group);
 }
 
 void ClientTable::ConnectionClosed(const remoting::Connection& connection) {
@@ -227,19 +240,20 @@ void ClientTable::ConnectionClosed(const remoting::Connection& connection) {
   if (memberships.empty()) return;
   const auto leaves = [&](Members& members, const std::string& client_id) {
     const auto gone = FindOver(connection, members, client_id);
-    if (gone == members.end()) return false;
-    members.erase(gone);
-    return true;
+    return gone == members.end() ? Members::node_type() : members.extract(gone);
   };
   for (const Membership& was : memberships.mapped()) {
     if (was.consumes) {
       const auto group = consumers_.find(was.group);
-      const bool left = group != consumers_.end() && leaves(group->second.members, was.client_id);
-      RMQ_SOMETIMES("broker: a consumer ends without a goodbye", left);
-      if (left) HasLeft(group, was.client_id);
+      if (group == consumers_.end()) continue;
+      const Members::node_type left = leaves(group->second.members, was.client_id);
+      RMQ_SOMETIMES("broker: a consumer ends without a goodbye", !left.empty());
+      if (left.empty()) continue;
+      Unsubscribe(group, left.mapped(), MemberFilters::End::kDisconnected);
+      HasLeft(group);
     } else {
       const auto group = producers_.find(was.group);
-      if (group == producers_.end() || !leaves(group->second, was.client_id)) continue;
+      if (group == producers_.end() || leaves(group->second, was.client_id).empty()) continue;
       if (group->second.empty()) producers_.erase(group);
     }
   }
@@ -279,6 +293,22 @@ const ClientChannel* ClientTable::FindProducer(std::string_view client_id) const
     if (const ClientChannel* found = HeardOfLast(members, client_id)) return found;
   }
   return nullptr;
+}
+
+const ClientChannel* ClientTable::FindMemberOver(std::string_view name, uint64_t connection) const {
+  const auto memberships = memberships_.find(connection);
+  const ConsumerGroup* group = FindConsumers(name);
+  if (memberships == memberships_.end() || group == nullptr) return nullptr;
+  const auto first =
+      memberships->second.lower_bound({.consumes = true, .group = std::string(name)});
+  const auto last = memberships->second.end();
+  // Several members on one connection can't be told apart.
+  const auto is_of_group = [&](auto at) { return at != last && at->group == name; };
+  if (!is_of_group(first) || is_of_group(std::next(first))) return nullptr;
+  const auto [begin, end] = group->members.equal_range(first->client_id);
+  const auto member = std::find_if(
+      begin, end, [&](const auto& one) { return one.second.connection->id() == connection; });
+  return member == end ? nullptr : &member->second;
 }
 
 const ConsumerGroup* ClientTable::FindConsumers(std::string_view group) const {

@@ -21,6 +21,7 @@
 #include "access/delegation.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "broker/tables/member_filters.h"
 #include "remoting/connection.h"
 #include "runtime/executor.h"
 #include "wire/heartbeat_data.h"
@@ -29,8 +30,8 @@
 
 namespace rmq::broker {
 
-// Who has sent a heartbeat. Guard makes it, and checks it again before a half message goes to that
-// client (ACCESS-29).
+// Who has sent a heartbeat. Guard makes it, and checks it again before a half message (ACCESS-29)
+// or an owed message (MEMBERS-8) goes to that client.
 struct ClientIdentity {
   std::string user;          // empty: not authenticated
   std::string password_tag;  // changes with the user's password
@@ -45,7 +46,11 @@ struct ClientChannel {
   wire::LanguageCode language = wire::LanguageCode::kJava;
   int32_t version = 0;
   Tick last_heartbeat;
-  ClientIdentity identity = {};  // only if it has named a producer group
+  ClientIdentity identity = {};
+  // Of a consumer. Its subscriptions are those of its last full heartbeat, or null before that.
+  wire::ConsumeType consume_type = wire::ConsumeType::kPassively;
+  wire::ConsumeFromWhere consume_from_where = wire::ConsumeFromWhere::kLastOffset;
+  std::shared_ptr<const MemberSubscriptions> subscriptions = nullptr;
 };
 
 // By client id; each connection once.
@@ -55,12 +60,10 @@ struct ConsumerGroup {
   wire::ConsumeType consume_type = wire::ConsumeType::kPassively;
   wire::MessageModel message_model = wire::MessageModel::kClustering;
   wire::ConsumeFromWhere consume_from_where = wire::ConsumeFromWhere::kLastOffset;
-  std::map<std::string, wire::SubscriptionData, std::less<>> subscriptions;  // by topic
+  // BROKER-33: one for each topic that a member subscribes to.
+  std::map<std::string, wire::SubscriptionData, std::less<>> subscriptions;
   Members members;
-  // The versions of the subscriptions in each member's last full heartbeat, by client id and topic.
-  std::map<std::string, std::map<std::string, int64_t>, std::less<>> named_versions;
-  // For surveys: those subscriptions, by topic, and the last pull of each topic and queue.
-  std::map<std::string, std::vector<wire::SimpleSubscriptionData>, std::less<>> named_subscriptions;
+  // For surveys: the last pull of each topic and queue.
   struct Pull {
     uint64_t connection = 0;
     QueueOffset from;
@@ -82,10 +85,10 @@ class ClientTable {
   using GroupChanged = std::function<void(std::string_view group, const ConsumerGroup&)>;
 
   ClientTable(runtime::Executor& executor, GroupChanged changed)
-      : executor_(executor), changed_(std::move(changed)), telling_(executor) {}
+      : executor_(executor), changed_(std::move(changed)), telling_(executor), filters_(executor) {}
 
   // Heartbeat V2 clients leave out subscriptions that have not changed. True if they must name them
-  // next time: the group's have changed, or lack what this client wants. Without `tell`, the
+  // next time: the group's have changed, or this client has named none. Without `tell`, the
   // group's members hear of it by Tell.
   bool RegisterConsumer(const ClientChannel& channel, const wire::ConsumerData& data,
                         bool without_subscriptions, bool tell);
@@ -113,6 +116,10 @@ class ClientTable {
   const ConsumerGroup* FindSubscribers(std::string_view group) const;
 
   const ConsumerGroup* FindConsumers(std::string_view group) const;
+  // The member of `group` whose heartbeats come over that connection; null if there is none.
+  const ClientChannel* FindMemberOver(std::string_view group, uint64_t connection) const;
+  MemberFilters& filters() { return filters_; }
+  const MemberFilters& filters() const { return filters_; }
   // A producer with this client id, of whatever group; null if there is none.
   const ClientChannel* FindProducer(std::string_view client_id) const;
   const ConsumerGroups& consumers() const { return consumers_; }
@@ -132,8 +139,11 @@ class ClientTable {
     auto operator<=>(const Membership&) const = default;
   };
   bool Join(Members& members, Membership what, const ClientChannel& channel);
-  bool Leave(Members& members, const Membership& what, const remoting::Connection& connection);
-  void HasLeft(ConsumerGroups::iterator group, std::string_view client_id);
+  std::vector<ClientChannel> Leave(Members& members, const Membership& what,
+                                   const remoting::Connection& connection);
+  void Unsubscribe(ConsumerGroups::iterator group, const ClientChannel& member,
+                   MemberFilters::End end);
+  void HasLeft(ConsumerGroups::iterator group);
   void HasChanged(std::string_view name, const ConsumerGroup& group);
 
   runtime::Executor& executor_;
@@ -145,6 +155,7 @@ class ClientTable {
   Producers producers_;
   ConsumerGroups inherited_;
   Tick inherited_at_;
+  MemberFilters filters_;
 };
 
 }  // namespace rmq::broker

@@ -57,12 +57,13 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       floors_(store.floors()),
       grace_periods_(log_, runtime.clock()),
       recoveries_(log_),
-      stored_bytes_(log_, config, store, runtime.clock()) {
+      stored_bytes_(log_, config, store, runtime.clock()),
+      owed_(offsets_, runtime.clock()) {
   // META-17: a new table is the last of this list.
   for (StateMachine* table : std::initializer_list<StateMachine*>{
            &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_, &leases_,
            &request_modes_, &users_, &rewinds_, &catalog_, &floors_, &lite_subscriptions_,
-           &grace_periods_, &shared_settings_, &recoveries_, &stored_bytes_}) {
+           &grace_periods_, &shared_settings_, &recoveries_, &stored_bytes_, &owed_}) {
     log_.Add(*table);
   }
   store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });

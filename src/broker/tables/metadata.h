@@ -17,6 +17,7 @@
 #include "broker/tables/lite_subscriptions.h"
 #include "broker/tables/message_floors.h"
 #include "broker/tables/metadata_log.h"
+#include "broker/tables/owed_messages.h"
 #include "broker/tables/pop_leases.h"
 #include "broker/tables/queue_locks.h"
 #include "broker/tables/recoveries.h"
@@ -102,6 +103,7 @@ class Metadata {
   SharedSettingsTable& shared_settings() { return shared_settings_; }
   Recoveries& recoveries() { return recoveries_; }
   StoredBytes& stored_bytes() { return stored_bytes_; }
+  OwedMessages& owed() { return owed_; }
   store::MessageStore& store() { return store_; }
   runtime::Directory& directory() { return *directory_; }
 
@@ -134,6 +136,7 @@ class Metadata {
   SharedSettingsTable shared_settings_;
   Recoveries recoveries_;
   StoredBytes stored_bytes_;
+  OwedMessages owed_;
 
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this

@@ -347,6 +347,18 @@ void PopLeases::FollowCommit(std::string_view group, std::string_view topic, int
   }
 }
 
+bool PopLeases::ForgetRejections(std::string_view key) {
+  const auto queues = live_.all.find(key);
+  if (queues == live_.all.end()) return false;
+  bool had_some = false;
+  for (auto& [id, queue] : queues->second.by_id) {
+    if (queue.rejected_count() == 0) continue;
+    had_some = true;
+    queue.ForgetRejections();
+  }
+  return had_some;
+}
+
 void PopLeases::DropIdle(const std::vector<std::pair<std::string, int64_t>>& keys_and_ends) {
   for (const auto& [key, end] : keys_and_ends) {
     if (!CheckRoom().has_value()) return;

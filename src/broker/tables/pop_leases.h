@@ -153,6 +153,8 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   [[nodiscard]] size_t max_lease_count() const;
   // POP-15: an operator has committed an offset.
   void FollowCommit(std::string_view group, std::string_view topic, int32_t queue_id);
+  // As PopQueue::ForgetRejections, in all queues of "topic@group". False: there were none.
+  bool ForgetRejections(std::string_view key);
   // The next message of the queue has offset 0 again.
   void BeginAnew(std::string_view topic, int32_t queue_id);
   // LITE-8: drops the states of those light queues among `keys` in which no message is pending. The

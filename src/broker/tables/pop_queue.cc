@@ -119,10 +119,9 @@ std::optional<int64_t> PopQueue::FirstDeadline() {
 
 std::optional<int64_t> PopQueue::EarliestDue(PopFilter filter) {
   std::optional<int64_t> earliest = FirstDeadline();
-  for (const auto& [offset, filters] : rejections_) {
-    RMQ_ASSERT(Find(offset) != nullptr);
+  for (const auto& [filters, leases] : rejected_) {
     if (IsAmong(filters, filter)) continue;
-    earliest = std::min(earliest.value_or(INT64_MAX), Find(offset)->due);
+    earliest = std::min(earliest.value_or(INT64_MAX), leases.begin()->first);
   }
   return earliest;
 }
@@ -139,18 +138,43 @@ std::vector<Lease> PopQueue::Due(int64_t now, size_t count, PopFilter filter) {
     deadlines_.emplace_back(lease.due, lease.offset);
     std::ranges::push_heap(deadlines_, std::greater());
   }
-  for (const auto& [offset, filters] : rejections_) {
-    if (due.size() == count) break;
-    if (!IsAmong(filters, filter) && Find(offset)->due <= now) due.push_back(*Find(offset));
+  for (const auto& [filters, leases] : rejected_) {
+    if (IsAmong(filters, filter)) continue;
+    for (const auto& [due_at, offset] : leases) {
+      if (due.size() == count || due_at > now) break;
+      due.push_back(*Find(offset));
+    }
   }
   return due;
 }
 
 void PopQueue::NoteRejection(int64_t offset, PopFilter filter) {
   RMQ_ASSERT(Find(offset) != nullptr);
-  std::vector<PopFilter>& filters = rejections_[offset];
+  std::vector<PopFilter> filters = rejections_[offset];
+  ForgetRejection(offset);
   if (filters.size() == kMostRejectionsOfALease) filters.erase(filters.begin());
   filters.push_back(filter);
+  rejected_[filters].emplace(Find(offset)->due, offset);
+  rejections_[offset] = std::move(filters);
+}
+
+// Call it before the lease changes.
+void PopQueue::ForgetRejection(int64_t offset) {
+  if (rejections_.empty()) return;
+  const auto rejection = rejections_.extract(offset);
+  if (rejection.empty() || rejection.mapped().empty()) return;
+  const auto leases = rejected_.find(rejection.mapped());
+  leases->second.erase({Find(offset)->due, offset});
+  if (leases->second.empty()) rejected_.erase(leases);
+}
+
+void PopQueue::ForgetRejections() {
+  for (const auto& [filters, leases] : std::exchange(rejected_, {})) {
+    deadlines_.insert(deadlines_.end(), leases.begin(), leases.end());
+  }
+  rejections_.clear();
+  std::ranges::make_heap(deadlines_, std::greater());
+  Compact();
 }
 
 bool PopQueue::IsRejected(int64_t offset, PopFilter filter) const {
@@ -165,7 +189,7 @@ void PopQueue::Advance(int64_t next) {
 void PopQueue::Put(const Lease& lease) {
   RMQ_ASSERT(lease.done == 0);
   if (lease.offset >= next_) return;
-  rejections_.erase(lease.offset);
+  ForgetRejection(lease.offset);
   const size_t index = IndexOf(lease.offset);
   if (index == leases_.size() || leases_[index].offset != lease.offset) {
     leases_.insert(leases_.begin() + static_cast<ptrdiff_t>(index), lease);
@@ -184,8 +208,8 @@ void PopQueue::Remove(int64_t offset) {
   if (index == leases_.size()) return;
   Lease& lease = leases_[index];
   if (lease.offset != offset || lease.done != 0) return;
+  ForgetRejection(offset);
   lease.done = 1;
-  rejections_.erase(offset);
   --pending_count_;
   Compact();
 }
@@ -198,7 +222,9 @@ void PopQueue::SkipTo(int64_t offset) {
 bool PopQueue::ClampTo(int64_t end) {
   if (next_ <= end) return false;
   next_ = end;
-  rejections_.erase(rejections_.lower_bound(end), rejections_.end());
+  while (!rejections_.empty() && rejections_.rbegin()->first >= end) {
+    ForgetRejection(rejections_.rbegin()->first);
+  }
   for (; !leases_.empty() && leases_.back().offset >= end; leases_.pop_back()) {
     pending_count_ -= 1 - leases_.back().done;
   }

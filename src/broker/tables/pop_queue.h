@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include <set>
 #include "base/result.h"
 
 namespace rmq::broker {
@@ -42,10 +43,11 @@ struct Lease {
 // 0 for the empty name, and for no other.
 uint32_t NameHash(std::string_view name);
 
-// What a pop asks for, as NameHash values. A notification has no expression.
+// What a pop asks for, as NameHash values. A notification may have no expression.
 struct PopFilter {
   uint32_t topic = 0;
   uint32_t expression = 0;
+  auto operator<=>(const PopFilter&) const = default;
 };
 
 // Leases as text, for records and snapshots. Neighbours that are alike are one run of nine numbers.
@@ -91,6 +93,8 @@ class PopQueue {
   void NoteRejection(int64_t offset, PopFilter filter);
   // For a filter without an expression: whether any pop of its topic has rejected the message.
   [[nodiscard]] bool IsRejected(int64_t offset, PopFilter filter) const;
+  [[nodiscard]] int64_t rejected_count() const { return std::ssize(rejections_); }
+  void ForgetRejections();
 
   // Never moves `next` back.
   void Advance(int64_t next);
@@ -108,6 +112,7 @@ class PopQueue {
   [[nodiscard]] size_t IndexOf(int64_t offset) const;
   std::optional<int64_t> FirstDeadline();
   void Compact();
+  void ForgetRejection(int64_t offset);
 
   int64_t begun_;
   int64_t next_;
@@ -115,6 +120,8 @@ class PopQueue {
   int64_t pending_count_ = 0;
   std::vector<Deadline> deadlines_;  // a heap, with entries of leases that have changed since
   std::map<int64_t, std::vector<PopFilter>> rejections_;  // by offset; the heap passes over these
+  // The same leases by their filters. A pop passes over many of them in one step.
+  std::map<std::vector<PopFilter>, std::set<Deadline>> rejected_;
 };
 
 }  // namespace rmq::broker

@@ -1,5 +1,6 @@
 #include "broker/tables/subscriptions.h"
 
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -11,6 +12,23 @@ wire::ConsumerData WithoutVersions(wire::ConsumerData group) {
     subscription.sub_version = 0;
   }
   return group;
+}
+
+// MEMBERS-3: the known filters other than those that `subscribers` has.
+std::vector<wire::SubscriptionData> OtherFilters(const GroupFilters* differing,
+                                                 const ConsumerGroup& subscribers) {
+  constexpr ptrdiff_t kMostRecordedFilters = 32;
+  std::vector<wire::SubscriptionData> others;
+  if (differing == nullptr || differing->broadcasts) return others;
+  for (const auto& [name, topic] : differing->topics) {
+    if (!topic.differs()) continue;
+    const auto own = subscribers.subscriptions.find(name);
+    for (const auto& [key, known] : topic.filters | std::views::take(kMostRecordedFilters)) {
+      if (own != subscribers.subscriptions.end() && FilterKey::Of(own->second) == key) continue;
+      others.push_back(known.subscription);
+    }
+  }
+  return others;
 }
 
 std::string GraceNameOfSubscribers(const std::string& group) {
@@ -25,6 +43,8 @@ void Subscriptions::Record(const std::string& group, bool has_new_version) {
   present.group_name = group;
   if (const ConsumerGroup* subscribers = clients_.FindSubscribers(group)) {
     present.message_model = subscribers->message_model;
+    present.subscription_data_set =
+        OtherFilters(clients_.filters().FindDiffering(group), *subscribers);
     for (const auto& [topic, subscription] : subscribers->subscriptions) {
       present.subscription_data_set.push_back(subscription);
     }
@@ -76,11 +96,19 @@ void Subscriptions::BecomeMaster(int64_t /*term*/) {
     }
   }
   clients_.Inherit(std::move(inherited), clock_.Now());
+  is_replica_ = false;
+  clients_.filters().EndRecorded(/*are_inherited=*/true);
+}
+
+void Subscriptions::BecomeReplica() {
+  is_replica_ = true;
+  for (const auto& [name, group] : groups_) clients_.filters().SetRecorded(group);
 }
 
 void Subscriptions::ApplyChange(SubscribedGroups change, const RecordInfo& /*record*/) {
   for (wire::ConsumerData& group : change.groups) {
     const std::string name = group.group_name;
+    if (is_replica_) clients_.filters().SetRecorded(group);
     if (group.subscription_data_set.empty()) {
       groups_.erase(name);
     } else {
@@ -98,7 +126,9 @@ SubscribedGroups Subscriptions::CopyState() const {
 
 void Subscriptions::ReplaceState(SubscribedGroups state) {
   groups_.clear();
+  clients_.filters().EndRecorded(/*are_inherited=*/false);
   for (wire::ConsumerData& group : state.groups) {
+    if (is_replica_) clients_.filters().SetRecorded(group);
     const std::string name = group.group_name;
     groups_[name] = std::move(group);
   }

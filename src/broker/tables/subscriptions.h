@@ -15,7 +15,8 @@
 
 namespace rmq::broker {
 
-// Both the state and a change of it. In a change, a group without subscriptions is forgotten.
+// Both the state and a change of it. In a change, a group without subscriptions is forgotten. A
+// topic may have several (MEMBERS-3). The last one is that of BROKER-33.
 struct SubscribedGroups {
   std::vector<wire::ConsumerData> groups;
 
@@ -49,6 +50,7 @@ class Subscriptions final : public Table<SubscribedGroups, SubscribedGroups> {
   void ExpireInherited(const GracePeriods& periods, milliseconds timeout);
 
   void BecomeMaster(int64_t term) override;
+  void BecomeReplica() override;
 
  private:
   void ApplyChange(SubscribedGroups change, const RecordInfo& record) override;
@@ -59,6 +61,7 @@ class Subscriptions final : public Table<SubscribedGroups, SubscribedGroups> {
   ClientTable& clients_;
   const runtime::Clock& clock_;
   std::map<std::string, wire::ConsumerData> groups_;
+  bool is_replica_ = true;
 };
 
 }  // namespace rmq::broker

@@ -1,0 +1,27 @@
+#include "broker/members/owed_rules.h"
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "base/marks.h"
+
+namespace rmq::broker {
+
+bool ConsumesInOrder(Metadata& metadata, std::string_view group) {
+  const wire::SubscriptionGroupConfig* settings = metadata.groups().FindAdmitted(group);
+  return (settings != nullptr && settings->consume_message_orderly) ||
+         metadata.queue_locks().AnyHeld(group);
+}
+
+void ReportUnselected(DroppedMessages& dropped, std::string_view group, std::string_view topic,
+                      std::string_view properties) {
+  RMQ_REACHED("broker: no member selects an owed message any more");
+  const std::string detail = fmt::format(
+      "it has waited for a member of consumer group {} whose filter selects it, and none is left",
+      group);
+  dropped.Report(DropReason::kNoMemberSelects,
+                 {.topic = topic, .properties = properties, .detail = detail});
+}
+
+}  // namespace rmq::broker

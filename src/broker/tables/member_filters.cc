@@ -1,0 +1,253 @@
+#include "broker/tables/member_filters.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "base/assert.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr ptrdiff_t kMostFiltersWithoutMember = 16;
+
+SelectorPtr ParseFilter(const FilterKey& key) {
+  if (!key.is_sql) {
+    auto tags = filter::TagExpression::Parse(key.expression);
+    if (!tags.has_value()) return nullptr;
+    return std::make_shared<const filter::MessageSelector>(*std::move(tags));
+  }
+  auto sql = filter::SqlExpression::Parse(key.expression);
+  if (!sql.has_value()) return nullptr;
+  return std::make_shared<const filter::MessageSelector>(
+      std::make_shared<const filter::SqlExpression>(*std::move(sql)));
+}
+
+bool IsSharedTopic(std::string_view topic) {
+  return !wire::IsRetryTopic(topic) && !wire::IsLmq(topic);
+}
+
+bool IsInGraceTime(const KnownFilter& filter) {
+  return filter.left_at.has_value();
+}
+
+bool IsForgotten(const KnownFilter& filter) {
+  return filter.member_count == 0 && !filter.is_recorded && !filter.left_at.has_value();
+}
+
+// MEMBERS-2: ends the grace time of the filter that has had it longest, if there are too many.
+void LimitGraceTimes(TopicFilters& topic) {
+  auto waiting = topic.filters | std::views::values | std::views::filter(IsInGraceTime);
+  if (std::ranges::distance(waiting) <= kMostFiltersWithoutMember) return;
+  (*std::ranges::min_element(waiting, {}, &KnownFilter::left_at)).left_at.reset();
+}
+
+}  // namespace
+
+FilterKey FilterKey::Of(std::string_view type, std::string_view expression) {
+  if (type == filter::kSqlType) return {.is_sql = true, .expression = std::string(expression)};
+  const auto tags = filter::TagExpression::Parse(expression);
+  if (!tags.has_value()) return {.expression = std::string(expression)};
+  if (tags->matches_all()) return {.expression = std::string(filter::kSubscribeAll)};
+  // A single tag "*" must not become the expression that selects everything.
+  const bool is_star = tags->tags().size() == 1 && tags->tags().contains(filter::kSubscribeAll);
+  return {.expression = is_star ? std::string(expression)
+                                : fmt::format("{}", fmt::join(tags->tags(), " || "))};
+}
+
+FilterKey FilterKey::Of(const wire::SubscriptionData& subscription) {
+  return Of(subscription.class_filter_mode ? filter::kSqlType
+                                           : std::string_view(subscription.expression_type),
+            subscription.sub_string);
+}
+
+const TopicFilters* GroupFilters::Find(std::string_view topic) const {
+  const auto found = topics.find(topic);
+  return found == topics.end() ? nullptr : &found->second;
+}
+
+bool GroupFilters::DiffersIn(std::string_view topic) const {
+  const TopicFilters* found = Find(topic);
+  return found != nullptr && found->differs();
+}
+
+void MemberFilters::Replace(const std::string& name, bool broadcasts,
+                            const MemberSubscriptions* before, const MemberSubscriptions* now,
+                            End end) {
+  const auto group = groups_.try_emplace(name).first;
+  GroupFilters& filters = group->second;
+  filters.broadcasts = broadcasts;
+  // A group that has stopped in good order may start again with other filters.
+  const bool has_stopped =
+      end == End::kUnregistered && filters.member_count == 1 && !differing_.contains(name);
+  if (now != nullptr) {
+    ++filters.member_count;
+    for (const auto& [topic, subscription] : *now) {
+      KnownFilter& filter = Learn(group, subscription.data, subscription.key);
+      ++filter.member_count;
+      filter.left_at.reset();
+      ++filters.topics.find(topic)->second.member_count;
+    }
+  }
+  if (before != nullptr) {
+    RMQ_ASSERT(filters.member_count > 0);
+    --filters.member_count;
+    for (const auto& [topic, subscription] : *before) {
+      Release(filters, subscription, end != End::kChanged && !has_stopped && !broadcasts);
+    }
+  }
+  filters.version = ++version_;
+  Tidy(group);
+}
+
+KnownFilter& MemberFilters::Learn(Groups::iterator group,
+                                  const wire::SubscriptionData& subscription,
+                                  const FilterKey& key) {
+  TopicFilters& topic = group->second.topics[subscription.topic];
+  topic.is_shared = IsSharedTopic(subscription.topic);
+  const auto [known, is_new] = topic.filters.try_emplace(key);
+  known->second.has_class_filter_mode |= subscription.class_filter_mode;
+  if (!is_new) return known->second;
+  known->second.subscription = subscription;
+  known->second.selector = ParseFilter(key);
+  Tell(group, subscription.topic, topic);
+  return known->second;
+}
+
+void MemberFilters::Release(GroupFilters& group, const MemberSubscription& subscription,
+                            bool has_grace) {
+  TopicFilters& topic = group.topics.at(subscription.data.topic);
+  KnownFilter& filter = topic.filters.at(subscription.key);
+  RMQ_ASSERT(filter.member_count > 0 && topic.member_count >= filter.member_count);
+  --topic.member_count;
+  if (--filter.member_count > 0 || !has_grace || !topic.is_shared) return;
+  filter.left_at = executor_.Now();
+  LimitGraceTimes(topic);
+}
+
+void MemberFilters::Tell(Groups::iterator group, const std::string& topic, TopicFilters& filters) {
+  group->second.version = ++version_;
+  for (auto& [key, filter] : filters.filters) {
+    filter.popped_at = executor_.Now();
+    filter.is_idle = false;
+  }
+  if (changed_) changed_(group->first, topic, Change::kCameOrWent);
+}
+
+// Removes what is forgotten, which may be the group itself, and updates the two indexes.
+void MemberFilters::Tidy(Groups::iterator group) {
+  GroupFilters& filters = group->second;
+  bool differs = false;
+  bool has_grace = false;
+  for (auto& [name, topic] : filters.topics) {
+    if (std::erase_if(topic.filters, [](const auto& one) { return IsForgotten(one.second); }) > 0) {
+      Tell(group, name, topic);
+    }
+    differs |= topic.differs() || (!topic.filters.empty() && filters.IsLackedBySome(topic));
+    has_grace |= std::ranges::any_of(topic.filters | std::views::values, IsInGraceTime);
+  }
+  std::erase_if(filters.topics, [](const auto& topic) { return topic.second.filters.empty(); });
+  if (differs) {
+    differing_[group->first] = &filters;
+  } else {
+    differing_.erase(group->first);
+  }
+  if (has_grace) {
+    with_grace_.insert(group->first);
+  } else {
+    with_grace_.erase(group->first);
+  }
+  if (filters.topics.empty() && filters.member_count == 0) groups_.erase(group);
+}
+
+void MemberFilters::SetRecorded(const wire::ConsumerData& recorded) {
+  const auto group = groups_.try_emplace(recorded.group_name).first;
+  for (auto& [name, topic] : group->second.topics) {
+    for (auto& [key, filter] : topic.filters) filter.is_recorded = false;
+  }
+  if (recorded.message_model != wire::MessageModel::kBroadcasting) {
+    for (const wire::SubscriptionData& subscription : recorded.subscription_data_set) {
+      if (!IsSharedTopic(subscription.topic)) continue;
+      Learn(group, subscription, FilterKey::Of(subscription)).is_recorded = true;
+    }
+  }
+  Tidy(group);
+}
+
+void MemberFilters::EndRecorded(bool are_inherited) {
+  for (auto group = groups_.begin(); group != groups_.end();) {
+    for (auto& [name, topic] : group->second.topics) {
+      for (auto& [key, filter] : topic.filters) {
+        const bool was_recorded = std::exchange(filter.is_recorded, false);
+        if (!are_inherited) continue;
+        // The pops have gone to the master before this one.
+        filter.popped_at = executor_.Now();
+        filter.is_idle = false;
+        if (was_recorded && filter.member_count == 0) filter.left_at = executor_.Now();
+      }
+    }
+    Tidy(group++);
+  }
+}
+
+void MemberFilters::Backdate(const Waited& waited) {
+  for (const std::string& group : with_grace_) {
+    for (auto& [name, topic] : groups_.at(group).topics) {
+      for (auto& [key, filter] : topic.filters) {
+        if (IsInGraceTime(filter)) filter.left_at = executor_.Now() + -waited(group, name, key);
+      }
+    }
+  }
+}
+
+void MemberFilters::NotePop(std::string_view group, std::string_view topic, const FilterKey& key) {
+  const auto filters = groups_.find(group);
+  if (filters == groups_.end()) return;
+  const auto of_topic = filters->second.topics.find(topic);
+  if (of_topic == filters->second.topics.end()) return;
+  const auto known = of_topic->second.filters.find(key);
+  if (known == of_topic->second.filters.end()) return;
+  known->second.popped_at = executor_.Now();
+  known->second.is_idle = false;
+}
+
+void MemberFilters::Expire(const Timeouts& timeouts) {
+  const Tick now = executor_.Now();
+  std::set<std::string> names = with_grace_;
+  for (const auto& [name, filters] : differing_) names.insert(name);
+  for (const std::string& name : names) {
+    const auto group = groups_.find(name);
+    for (auto& [topic_name, topic] : group->second.topics) {
+      const milliseconds grace =
+          topic.member_count > 0 ? timeouts.grace : timeouts.grace_without_members;
+      for (auto& [key, filter] : topic.filters) {
+        if (now - filter.left_at.value_or(now) >= grace) filter.left_at.reset();
+        if (filter.is_idle || !topic.differs() || now - filter.popped_at < timeouts.idle) continue;
+        filter.is_idle = true;
+        if (changed_) changed_(name, topic_name, Change::kBecameIdle);
+      }
+    }
+    Tidy(group);
+  }
+}
+
+const GroupFilters* MemberFilters::Find(std::string_view group) const {
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? nullptr : &found->second;
+}
+
+uint64_t MemberFilters::VersionOf(std::string_view group) const {
+  const GroupFilters* found = Find(group);
+  return found == nullptr ? 0 : found->version;
+}
+
+const GroupFilters* MemberFilters::LookUpDiffering(std::string_view group) const {
+  const auto found = differing_.find(group);
+  return found == differing_.end() ? nullptr : found->second;
+}
+
+}  // namespace rmq::broker
