@@ -157,6 +157,11 @@ void Clients::NotePoll(Client& client, const std::string& group, const std::stri
   if (polled != client.subscriptions.end()) polled->second.last_poll = client.poll_count;
 }
 
+void Clients::Announce(Client& client) {
+  if (!client.gone && !client.group.empty() && client.heartbeat_due == Tick() && subscribed_)
+    subscribed_(client);
+}
+
 void Clients::NoteSubscriptions(Client& client, const v2::Subscription& settings) {
   std::set<std::string> dropped;
   for (const auto& [topic, kept] : client.subscriptions) dropped.insert(topic);

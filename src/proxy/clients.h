@@ -76,6 +76,12 @@ class Clients {
 
   explicit Clients(runtime::Clock& clock) : clock_(clock) {}
   void WhenLeaving(Leaving leaving) { leaving_ = std::move(leaving); }
+  // `subscribed` is called by Announce.
+  void WhenSubscribed(UniqueFunction<void(Client&)> subscribed) {
+    subscribed_ = std::move(subscribed);
+  }
+  // Has the brokers told now, if the client's subscriptions have changed.
+  void Announce(Client& client);
 
   // The client of `call`, which counts as a sign of life. When the table is full it is `gone`.
   // `user` has signed the call. It is empty if the proxy checks no users.
@@ -105,6 +111,7 @@ class Clients {
 
   runtime::Clock& clock_;
   Leaving leaving_;
+  UniqueFunction<void(Client&)> subscribed_;
   std::map<std::string, ClientPtr, std::less<>> by_key_;
   std::set<std::pair<uint64_t, std::string>> without_id_;  // session and key
   uint64_t last_number_ = 0;

@@ -20,6 +20,8 @@ namespace {
 
 constexpr size_t kMostPolls = 200'000;
 constexpr size_t kMostWatchesOfAPoll = 64;
+// Each watch has a copy of the filter. One without it is not woken for messages that others reject.
+constexpr size_t kLongestWatchedFilter = 2048;
 // A topic that has missed so many turns counts as unsubscribed.
 constexpr uint64_t kMostMissedTurns = 4;
 constexpr size_t kMostWarnedGroups = 1000;
@@ -191,14 +193,15 @@ void Polls::SetTimes(Poll& poll, const v2::ReceiveMessageRequest& request) const
 // A simple consumer asks one broker about one topic at a time, and must not wait there while
 // another has messages.
 void Polls::ChooseWatches(Poll& poll, const TopicInfo& topic) {
-  const auto add = [&](const std::string& name, const TopicInfo& info) {
+  const auto add = [&](const std::string& name, const TopicInfo& info, std::string_view filter) {
+    if (filter.size() > kLongestWatchedFilter) filter = {};
     for (const wire::QueueData& broker : info.brokers) {
       if (ReadableQueueCount(broker) == 0 || poll.watched.size() >= kMostWatchesOfAPoll) continue;
-      poll.watched.push_back(
-          {poll.pop.consumer_group, name, broker.broker_name, poll.orderly, poll.lite_client});
+      poll.watched.push_back({poll.pop.consumer_group, name, broker.broker_name, poll.orderly,
+                              poll.lite_client, std::string(filter)});
     }
   };
-  add(poll.pop.topic, topic);
+  add(poll.pop.topic, topic, poll.pop.exp);
   const Client& client = *poll.caller.client;
   // With Rust's client the program names the topic of each poll, and may name the same one again.
   const bool rotates =
@@ -210,7 +213,11 @@ void Polls::ChooseWatches(Poll& poll, const TopicInfo& topic) {
     if (name == poll.pop.topic) continue;
     // Clients do not tell when their program unsubscribes.
     if (client.poll_count - subscription.last_poll > most_polls_between) continue;
-    if (const TopicPtr other = parts_.catalog.KnownTopic(name)) add(name, *other);
+    const TopicPtr other = parts_.catalog.KnownTopic(name);
+    wire::PopMessageRequestHeader pop;
+    filter::TagExpression tags;
+    if (other != nullptr && ReadFilter(subscription.filter, pop, tags).has_value())
+      add(name, *other, pop.exp);
   }
   if (poll.watched.size() == 1) poll.watched = std::vector<Watches::Key>();
 }

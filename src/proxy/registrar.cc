@@ -102,6 +102,7 @@ void Registrar::RegisterAgain() {
 }
 
 void Registrar::Register(Client& client) {
+  if (closed_) return;
   client.heartbeat_due = runtime_.executor().Now() + kHeartbeatInterval;
   wire::HeartbeatData heartbeat{.client_id = ValidUtf8(client.id)};
   const auto add_brokers = [&](const std::string& topic) {

@@ -30,6 +30,8 @@ class Registrar {
         status_(status),
         max_frame_size_(max_frame_size) {}
 
+  // Sends its heartbeat now.
+  void Register(Client& client);
   void Unregister(Client& client);
   // Sends heartbeats, and removes silent clients, until `ctx` ends.
   void Run(Context& ctx);
@@ -67,7 +69,6 @@ class Registrar {
     Tick deadline;
   };
 
-  void Register(Client& client);
   void RegisterAgain();
   void LookUpTopics();
   void Leave(const Client& client, wire::UnregisterClientRequestHeader header);

@@ -117,6 +117,8 @@ void EchoSettings(Context& ctx, const Parts& parts, const Caller& caller, v2::Se
   if (!completed.has_value() && completed.error().code >= v2::TOO_MANY_REQUESTS) {
     return caller.call->Finish(http2::GrpcStatus::kUnavailable, completed.error().message);
   }
+  // MEMBERS-1: the application counts on its filter from the moment that its consumer has started.
+  if (completed.has_value()) parts.clients.Announce(*caller.client);
   v2::TelemetryCommand echo;
   SetStatus(*echo.mutable_status(), completed);
   if (completed.has_value()) echo.mutable_settings()->Swap(&settings);

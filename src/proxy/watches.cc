@@ -41,7 +41,8 @@ void Watches::Ask(Table::iterator watch) {
                                          .topic = key.topic,
                                          .poll_time = milliseconds(kNotificationHold).count(),
                                          .order = key.orderly,
-                                         .client_id = key.lite_client};
+                                         .client_id = key.lite_client,
+                                         .exp = key.filter};
   if (!key.lite_client.empty()) header.is_lite_consumer = true;
   const Ticket& first = watch->second.tickets.front();
   watch->second.asked_for = first.number;

@@ -1,8 +1,8 @@
 // Watches tells waiting polls that a broker has messages for their group (PROXY-14).
 //
-// All polls that wait for one group, topic and broker share one NOTIFICATION. Each answer wakes one
-// of them, so that a message does not make thousands of consumers pop. It is sent for the first of
-// them, and a poll that the broker refuses is not woken. One executor.
+// All polls that wait for one group, topic, filter and broker share one NOTIFICATION. Each answer
+// wakes one of them, so that a message does not make thousands of consumers pop. It is sent for the
+// first of them, and a poll that the broker refuses is not woken. One executor.
 #pragma once
 
 #include <map>
@@ -20,6 +20,7 @@ class Watches {
     std::string broker;
     bool orderly = false;
     std::string lite_client = {};  // The members of a lite group wait for different messages.
+    std::string filter = {};       // So do members with different filters (MEMBERS-15).
     auto operator<=>(const Key&) const = default;
   };
   // Destroying it ends its wait. `wake` may do that.

@@ -35,6 +35,7 @@ Worker::Worker(runtime::Runtime& runtime, const WorkerOptions& options)
     registrar_.Unregister(client);
     leases_.holders().Forget(client);
   });
+  clients_.WhenSubscribed([this](Client& client) { registrar_.Register(client); });
   runtime::Executor& executor = runtime_.executor();
   executor.Spawn(gate_, "proxy routes", [this](Context& own) { brokers_.routes().Run(own); });
   executor.Spawn(gate_, "proxy probes", [this](Context& own) { brokers_.Probe(own); });
