@@ -9,8 +9,8 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
-#include "wire/name_rules.h"
 #include "broker/members/owed_rules.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "broker/common/local_broker.h"
-#include "broker/consume/offset_processor.h"
 #include "broker/consume/mixed_pulls.h"
+#include "broker/consume/offset_processor.h"
 #include "broker/pop/pop_processor.h"
 #include "broker/tables/metadata.h"
 
