@@ -117,7 +117,7 @@ class Replication final : private ha::Host {
     return Bytes::Copy(metadata_.offsets().UnloggedToJson());
   }
   Result<void> TakeUnloggedOffsets(std::string_view offsets) override {
-    return metadata_.offsets().RaiseToUnlogged(offsets);
+    return metadata_.owed().RaiseOffsetsToThoseOfSlave(offsets);
   }
   void FollowJavaTables(Context& ctx, const ha::Member& master) override;
   Result<void> LogWillBeCut(Context& ctx) override { return metadata_.LogWillBeCut(ctx); }

@@ -7,6 +7,7 @@
 
 #include "broker/broker_for_test.h"
 #include "broker/pop/pop_for_test.h"
+#include "broker/tables/owed_messages.h"
 #include "wire/client_bodies.h"
 #include "wire/json_bean.h"
 #include "wire/operator_field.h"
@@ -309,6 +310,34 @@ SIM_TEST(DifferingMembers, AreOwedNothingBeforeAReset) {
   desk.Wait(seconds(5));
   EXPECT_EQ(desk.Offset(), 2);
   EXPECT_THAT(desk.fresh.sent, IsEmpty());
+}
+
+// MEMBERS-6, HA-43.
+SIM_TEST(OwedMessages, HoldBackTheOffsetsThatASlaveHasTaken) {
+  ConsumerOffsets at_master(sim.runtime().clock());
+  ConsumerOffsets at_slave(sim.runtime().clock());
+  OwedMessages owed(at_master, sim.runtime().clock());
+  const OwedChange change{.add = {{.queue = {"G", "T", 0}, .offsets = {4}}}};
+  owed.Apply(owed.Encode(change).json, {}).value();
+  at_slave.Commit("G", "T", 0, QueueOffset{9});
+  at_slave.Commit("G", "T", 1, QueueOffset{9});
+  owed.RaiseOffsetsToThoseOfSlave(at_slave.UnloggedToJson()).value();
+  EXPECT_EQ(at_master.Find("G", "T", 0), QueueOffset{4});
+  EXPECT_EQ(at_master.Find("G", "T", 1), QueueOffset{9});
+}
+
+// MEMBERS-6, MEMBERS-12: a full table empties again.
+SIM_TEST(OwedMessages, OfADeletedGroupAreForgotten) {
+  Rollout desk(ctx, sim, {{"maxOwedMessages", "10"}});
+  desk.PutAll({"B0"});
+  desk.old.Pull();
+  desk.Ask(RawRequest(RequestCode::kDeleteSubscriptionGroup, {{"groupName", "G"}}));
+  desk.Wait(seconds(2));
+  desk.old.Subscribe("A");
+  desk.PutAll({"B1"});
+  desk.old.Pull();
+  EXPECT_THAT(Dropped(desk.client, desk.broker), IsEmpty());
+  EXPECT_EQ(desk.Differences().at(0).owed_count, 1);
 }
 
 // MEMBERS-8.

@@ -21,7 +21,11 @@ namespace {
 constexpr milliseconds kPauseBetweenOwedRounds{2};
 constexpr seconds kLongestOwedRound{1};
 // Pauses of members end and settings change without a notice, so all messages are examined again.
+// A large table is read less often.
 constexpr seconds kFullLookInterval{30};
+constexpr milliseconds kFullLookIntervalPerMessage{1};
+// A queue's finished messages are removed from the table before there are more of them.
+constexpr size_t kMostFinishedOfAQueue = 1024;
 constexpr seconds kOwedStepTimeout{10};
 constexpr int kMostExaminedInARound = 256;
 constexpr seconds kFirstDeliveryTimeout{30};
@@ -39,7 +43,7 @@ constexpr size_t kRemovalSize = 100;
 void OwedDelivery::Run(Context& ctx, runtime::Gate& gate) {
   while (ctx.Check().has_value()) {
     if (ctx.Now() >= next_full_look_) {
-      next_full_look_ = ctx.Now() + kFullLookInterval;
+      next_full_look_ = ctx.Now() + kFullLookInterval + kFullLookIntervalPerMessage * owed_.size();
       for (auto& [queue, progress] : owed_.progresses()) progress.examined_until = 0;
     }
     const uint64_t change_count = owed_.change_count();
@@ -67,6 +71,7 @@ bool OwedDelivery::ExamineQueue(Context& ctx, runtime::Gate& gate, const GroupQu
   FinishVoid(queue);
   for (int count = 0; count < kMostExaminedInARound; ++count) {
     OwedProgress& progress = owed_.ProgressOf(queue);
+    if (progress.done.size() >= kMostFinishedOfAQueue) return true;
     const uint64_t version = metadata_.clients().filters().VersionOf(queue.group);
     if (std::exchange(progress.examined_version, version) != version) progress.examined_until = 0;
     const int64_t until = progress.examined_until;
@@ -101,7 +106,9 @@ void OwedDelivery::FinishVoid(const GroupQueue& queue) {
                       metadata_.topics().Find(queue.topic) != nullptr;
   const int64_t min = store_.MinOffset(queue.topic, queue.queue_id).value_or(QueueOffset{}).value;
   const int64_t first = exists ? std::max(min, owed_.OffsetOf(queue)) : INT64_MAX;
-  for (int64_t offset = owed_.FirstFrom(queue, 0); offset < first;
+  const std::set<int64_t>& done = owed_.ProgressOf(queue).done;
+  for (int64_t offset = owed_.FirstFrom(queue, 0);
+       offset < first && done.size() < kMostFinishedOfAQueue;
        offset = owed_.FirstFrom(queue, offset)) {
     owed_.Finish(queue, offset);
   }

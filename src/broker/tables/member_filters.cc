@@ -7,6 +7,7 @@
 #include <ranges>
 #include <utility>
 
+#include <tuple>
 #include "base/assert.h"
 #include "wire/name_rules.h"
 
@@ -100,7 +101,11 @@ void MemberFilters::Replace(const std::string& name, bool broadcasts,
       Release(filters, subscription, end != End::kChanged && !has_stopped && !broadcasts);
     }
   }
-  filters.version = ++version_;
+  const auto key_of = [](const auto& entry) { return std::tie(entry.first, entry.second.key); };
+  if (before == nullptr || now == nullptr ||
+      !std::ranges::equal(*before, *now, {}, key_of, key_of)) {
+    filters.version = ++version_;
+  }
   Tidy(group);
 }
 

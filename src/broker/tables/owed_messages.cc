@@ -98,6 +98,17 @@ QueueOffset OwedMessages::HoldBack(const GroupQueue& queue, const ReaderIdentity
   return QueueOffset{held};
 }
 
+Result<void> OwedMessages::RaiseOffsetsToThoseOfSlave(std::string_view json) {
+  std::map<GroupQueue, int64_t> limits;
+  for (const auto& [queue, offsets] : rows_) limits[queue] = FirstFrom(queue, OffsetOf(queue));
+  RMQ_TRY(offsets_.RaiseToUnlogged(json));
+  for (const auto& [queue, limit] : limits) {
+    if (OffsetOf(queue) <= limit) continue;
+    offsets_.Commit(queue.group, queue.topic, queue.queue_id, QueueOffset{limit});
+  }
+  return {};
+}
+
 void OwedMessages::Finish(const GroupQueue& queue, int64_t offset) {
   if (FirstFrom(queue, offset) != offset) return;
   OwedProgress& progress = ProgressOf(queue);

@@ -134,6 +134,9 @@ class OwedMessages final : public Table<OwedChange, OwedChange> {
 
   // The offset that the group gets when `reader` commits `offset`.
   QueueOffset HoldBack(const GroupQueue& queue, const ReaderIdentity& reader, QueueOffset offset);
+  // HA-43: as ConsumerOffsets::RaiseToUnlogged, but past no owed message. The slave may have taken
+  // its commits without the last records.
+  Result<void> RaiseOffsetsToThoseOfSlave(std::string_view json);
   // The message is delivered or dropped, and the group's offset follows. At the master.
   void Finish(const GroupQueue& queue, int64_t offset);
 
