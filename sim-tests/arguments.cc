@@ -58,6 +58,11 @@ std::optional<std::string> Arguments::Take(const std::string& name) {
   return all.back();
 }
 
+bool Arguments::WasTypedAs(const std::string& name, std::string_view typed) const {
+  const auto found = typed_names_.find(name);
+  return found != typed_names_.end() && found->second == typed;
+}
+
 std::optional<std::string> Arguments::TakePath(const std::string& name) {
   std::optional<std::string> path = Take(name);
   if (path == "") Refuse(name, "needs a path");

@@ -45,6 +45,8 @@ class Arguments {
   // Empty if everything was taken and right. A refused value comes first, then a word that was not
   // taken, which may be a typing error, and then a complaint.
   [[nodiscard]] std::string wrong() const;
+  // Whether the option `name` was given under this one of its names, with the dashes.
+  [[nodiscard]] bool WasTypedAs(const std::string& name, std::string_view typed) const;
 
  private:
   [[nodiscard]] std::string AsTyped(const std::string& name) const;

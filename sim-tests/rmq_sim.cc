@@ -58,6 +58,11 @@ std::string TakeScriptDirectory(Arguments& arguments) {
   return directory;
 }
 
+// Programs that use the former name of --save look for files with the former ending.
+const char* ScriptEnding(const Arguments& arguments) {
+  return arguments.WasTypedAs("save", "--records") ? ".run" : ".script";
+}
+
 std::string NameOfShrunk(std::filesystem::path path) {
   const std::filesystem::path ending = path.extension();
   if (ending == ".script" || ending == ".recording" || ending == ".run") path.replace_extension();
@@ -208,6 +213,7 @@ int HuntIn(HuntOptions options, Arguments& arguments, Results& results) {
   options.jobs = static_cast<int>(arguments.TakeNumber("jobs", 2));
   options.stop_at_first = arguments.Take("stop-at-first").has_value();
   options.scripts = TakeScriptDirectory(arguments);
+  options.script_ending = ScriptEnding(arguments);
   const std::string with = arguments.Take("with").value_or("");
   for (std::string_view rest = with; !rest.empty();) {
     const std::string_view trait = TakePart(rest, ',');
@@ -243,6 +249,7 @@ int ExploreSwarm(Arguments& arguments, Results& results) {
   options.jobs = static_cast<int>(arguments.TakeNumber("jobs", 2));
   options.stop_at_first = arguments.Take("stop-at-first").has_value();
   options.scripts = TakeScriptDirectory(arguments);
+  options.script_ending = ScriptEnding(arguments);
   if (options.scripts.empty()) arguments.Complain("it needs --save DIR");
   if (!arguments.wrong().empty()) return Refuse(arguments);
   const Explored explored = Explore(RunSwarmSeed, options);
