@@ -193,6 +193,20 @@ TEST_F(ServedApplication, ALostOutcomeMakesTheBrokerAskAndTheReportNamesAWrongCh
   EXPECT_THAT(Entries(report.open_transactions), ElementsAre("D after 4"));
 }
 
+// SERVE-21. No producer of the transaction is connected any more.
+TEST_F(ServedApplication, ACommitPassesIfTheBrokerCannotAsk) {
+  setup_ = SetupWith(Replication::kMasterSlave);
+  const uint32_t half = SendHalf("A");
+  clients_.HangUp(half);
+  clients_.Http("POST /faults/lose-commit");
+  End(half, "A", TransactionType::kCommit, /*is_checked=*/false);
+  const uint32_t pull = clients_.Ask(PullRequest(0));
+  Run();
+
+  EXPECT_EQ(BodiesOf(pull), "A");
+  EXPECT_THAT(report_.faults, IsEmpty());
+}
+
 // SERVE-22.
 TEST_F(ServedApplication, ARefusalOutlastsThreeAttemptsAndADroppedMessageIsNamed) {
   clients_.Http("POST /faults/refuse-sends");
@@ -255,6 +269,35 @@ TEST_F(ServedApplication, AnAckSetsOffTheKillAndTheOtherLeasesEnd) {
   EXPECT_EQ(clients_.kills(), 1);
   EXPECT_EQ(BodiesOf(after_restart), "B");
   EXPECT_THAT(Entries(report.acknowledged_before_kill), ElementsAre("A after 1"));
+}
+
+// SERVE-24.
+TEST_F(ServedApplication, TheLocksOfAKilledApplicationEnd) {
+  setup_.has_application = true;
+  Send("A");
+  const uint32_t first_lock = clients_.Ask(LockRequest("killed"));
+  const uint32_t too_early = clients_.Ask(LockRequest("restarted"));
+  clients_.Ask(PullRequest(0));
+  clients_.Http("POST /faults/kill-application");
+  clients_.Ask(CommitRequest(1));
+  clients_.HangUp(first_lock);
+  clients_.Wait(seconds(1));
+  const uint32_t after_restart = clients_.Ask(LockRequest("restarted"));
+  Run();
+
+  EXPECT_THAT(clients_.answer(too_early), HasSubstr(R"("lockOKMQSet":[])"));
+  EXPECT_THAT(clients_.answer(after_restart), HasSubstr(R"("lockOKMQSet":[{)"));
+}
+
+// SERVE-20. The messages are larger than the buffers of a connection.
+TEST_F(ServedApplication, LargeMessagesPassTheTapOnANetworkThread) {
+  setup_.broker_keys = {{"serverSelectorThreads", "2"}, {"serverSelectorAfter", "1"}};
+  const std::string body(3 << 20, 'x');
+  clients_.Ask(SendRequest("A", body));
+  const std::vector pulls = {clients_.Ask(PullRequest(0)), clients_.Ask(PullRequest(1))};
+  Run({FaultKind::kDeliverTwice, FaultKind::kReorder});
+
+  for (const uint32_t pull : pulls) EXPECT_TRUE(BodiesOf(pull) == body);
 }
 
 // SERVE-28.

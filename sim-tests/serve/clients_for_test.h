@@ -45,6 +45,9 @@ class ScriptedClients final : public Clients {
   uint32_t Http(std::string_view line, std::string_view headers = {}) {
     return Send(8090, fmt::format("{} HTTP/1.1\r\nHost: sim\r\n{}\r\n", line, headers));
   }
+  void HangUp(uint32_t connection) {
+    inputs_.emplace_back(at_, Input{Input::Kind::kReset, connection, 0, {}});
+  }
   void Wait(nanoseconds duration) { at_ = at_ + duration; }
 
   ServedReport Run(const ServedSetup& setup, RecordingWriter* recording = nullptr) {

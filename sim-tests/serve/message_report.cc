@@ -108,7 +108,9 @@ class MessageFindings {
       add(report_.reordered, {consumption.reordered_by, "no order is promised for it"});
     }
     if (copies_.dead_letters.contains(group)) {
-      add(report_.dead, {consumption.repeated_because.fault, "it has no retry left"});
+      // A duplicate has attempts of its own, and uses up none of the original's.
+      const int fault = consumption.repeated_because.fault;
+      add(report_.dead, {fault == message_.duplicated_by ? 0 : fault, "it has no retry left"});
     } else if (!consumption.is_acknowledged) {
       add(report_.never_acknowledged, WhyNotAcknowledged(consumption));
     }

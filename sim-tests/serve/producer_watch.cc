@@ -136,7 +136,7 @@ FrameWatch::Fate ProducerWatch::SendSucceeded(Pending send, const RemotingComman
   if (is_half) traffic_.ledger.HalfStored(first, HalfOf(send.request, response, path_.broker));
   if (link_.is_broken() || LosesAnswer(first)) {
     for (TrackedMessage* const message : send.messages) {
-      if (message != nullptr) message->lost_answer = broken_by_;
+      if (message != nullptr && is_breaking()) message->lost_answer = broken_by_;
     }
     return Fate::kDropped;
   }
