@@ -18,7 +18,7 @@ namespace rmq::simtest {
 namespace {
 
 constexpr int32_t kMostDeclaredQueues = 1024;
-constexpr size_t kLargestClusterFile = 1 << 20;  // It becomes a part of the recording.
+constexpr size_t kLargestClusterFile = 1 << 20;  // It becomes a part of the served run.
 
 std::vector<FaultKind> TakeFaults(Arguments& arguments, bool has_application) {
   const auto names = RandomFaultNames();
@@ -202,18 +202,13 @@ ServeOptions TakeServeOptions(Arguments& arguments) {
   TakeAddresses(arguments, options);
   options.fail_on = TakeFailOn(arguments);
   for (const auto& [name, bytes] : {std::pair("max-memory", &options.limits.memory_bytes),
-                                    std::pair("max-recording", &options.limits.recording_bytes)}) {
+                                    std::pair("max-file", &options.limits.recording_bytes)}) {
     *bytes = TakeBetween(arguments, name, *bytes >> 20U, kMostMib) << 20U;
   }
-  const auto take_path = [&](const std::string& name) {
-    auto path = arguments.Take(name);
-    if (path == "") arguments.Refuse(name, "needs a file");
-    return path;
-  };
-  options.record = take_path("record").value_or(
+  options.record = arguments.TakePath("save").value_or(
       fmt::format("served-{}.run", static_cast<uint64_t>(options.setup.seed)));
-  options.json = take_path("json");
-  options.certificate = take_path("certificate");
+  options.json = arguments.TakePath("json");
+  options.certificate = arguments.TakePath("certificate");
   options.command = arguments.TakeCommand();
   if (options.command.has_value() && options.command->empty()) {
     arguments.Refuse("", "needs a command behind it");
