@@ -14,10 +14,16 @@ const formatsOf = (texts) =>
 const [findings] = await Promise.all([read("./zh_findings.js").then(formatsOf), learn("./zh.js")]);
 
 let answers = [];
+const answersByFile = {};
 
 // Loads the sentences that `told` translates. If that fails, they stay in English.
-export async function learnAnswers() {
-  if (!answers.length) answers = await read("./zh_answers.js").then(formatsOf, () => []);
+export async function learnAnswers(file = "./zh_answers.js") {
+  if (answersByFile[file]?.length) return;
+  answersByFile[file] = await read(file).then(formatsOf, () => []);
+  // A sentence without values comes before any format that would fit it, in whichever file.
+  answers = Object.values(answersByFile)
+    .flat()
+    .sort(([one], [other]) => (one.length > 1) - (other.length > 1));
 }
 
 // What stands in `text` between the parts of a format; nothing if it has another form.

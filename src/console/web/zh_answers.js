@@ -5,7 +5,6 @@ export default {
   // Growing and shrinking
   "{0} lacks users of the other brokers": "{0} 缺少其他 Broker 上的用户",
   "Copy them there first.": "请先复制过去。",
-  "Its replica group is being drained": "其所在的组正在排空",
   "{0} is being drained": "{0} 正在排空",
   "no replica group of {0} but {1} takes sends": "{0} 中只有 {1} 接收消息",
   "no other replica group can take the messages of topic {0}":
@@ -94,7 +93,6 @@ export default {
   "it does not report": "它没有上报",
   "there is no proxy {0}": "Proxy {0} 不存在",
   "Look for it in the list of proxies.": "请在 Proxy 列表中查找。",
-  "99 % of the sends of 10 s took at most so many µs": "10 秒内 99 % 的发送耗时不超过该微秒数",
   "it has not reported it": "它没有提供该值",
   "this broker does not report it": "该 Broker 不提供该值",
   "only a master counts them": "只有主节点统计该值",
@@ -420,106 +418,6 @@ export default {
   "this Console has no simulator": "该控制台没有模拟器",
   "Start it with --recording FILE --simulator rmq-sim.":
     "请用 --recording FILE --simulator rmq-sim 启动。",
-
-  // A broker's status
-  Disk: "磁盘",
-  Store: "存储",
-  Sending: "发送",
-  Consuming: "消费",
-  Waiting: "等待中",
-  Replication: "复制",
-  Requests: "请求",
-  Other: "其他",
-  "In use": "使用中",
-  "Dropped messages": "丢弃的消息",
-  "The release of rocketmq-cpp that it runs": "所运行的 rocketmq-cpp 版本",
-  "Messages that it has dropped or dead-lettered since its start": "启动以来丢弃或放弃的消息数",
-  "Access control": "访问控制",
-  Catalog: "目录",
-  "Whether its replica group leads or follows the catalog of the cluster":
-    "其所在组与集群目录的关系",
-  "Ongoing refusals, by consumer group, reason and user":
-    "仍在持续的拒绝，按消费组、原因和用户统计",
-  "Requests that it has refused since its start": "启动以来拒绝的请求数",
-  "No producer ended the transaction. The message is in TRANS_CHECK_MAX_TIME_TOPIC":
-    "没有生产者结束该事务。消息在 TRANS_CHECK_MAX_TIME_TOPIC 中",
-  "A commit came for a transaction that had been rolled back": "事务回滚之后又收到了提交",
-  "A waiting message is corrupt, or its file is gone": "等待中的消息已损坏，或其文件已不存在",
-  "A waiting message names no valid topic, or its copy can't be stored":
-    "等待中的消息没有有效的主题，或其副本无法存储",
-  "Messages expired that a consumer group had not read": "消费组尚未读取的消息已过期",
-  "A topic was purged of messages that a consumer group had not read":
-    "清空的主题中有消费组尚未读取的消息",
-  "The disk was nearly full, and messages were deleted that a consumer group had not read":
-    "磁盘将满，消费组尚未读取的消息已被删除",
-  "A consumer group used up its retries. The message is among its dead letters":
-    "消费组的重试次数已用完。消息在该组的死信中",
-  "A consumer group without retry queues failed to consume the message":
-    "没有重试队列的消费组未能消费该消息",
-  "A one-way send was refused. Its producer gets no response": "单向发送被拒绝，生产者不会收到应答",
-  "The message waited in state that only Apache's broker reads":
-    "消息所在的状态只有 Apache 的 Broker 能读取",
-  "When it was started, in ms since 1970": "启动时间（自 1970 年起的毫秒数）",
-  "How long it has run": "已运行的时间",
-  "Whether it serves": "是否在提供服务",
-  "The version of Apache RocketMQ that it speaks": "所兼容的 Apache RocketMQ 版本",
-  "It takes no messages before this time": "此时间之前不接收消息",
-  "Time until the disk is full; -1: never": "距磁盘写满的时间；-1：不会",
-  "How to free space": "如何释放空间",
-  "Part of the log's disk that is in use": "日志所在磁盘的使用率",
-  "Part of the queues' disk that is in use": "队列所在磁盘的使用率",
-  "Size and free space of the log's disk": "日志所在磁盘的容量和可用空间",
-  "Hours for which messages are kept": "消息保留的小时数",
-  "Messages are refused for lack of space": "因空间不足而拒绝消息",
-  "Log files deleted for their age since the start": "启动以来因过期而删除的日志文件数",
-  "Log files deleted early, for lack of space": "因空间不足而提前删除的日志文件数",
-  "Messages that were deleted before a consumer group had read them":
-    "在消费组读取之前被删除的消息数",
-  "Position of the oldest byte of the log": "日志中最早字节的位置",
-  "Position behind the newest readable message": "最新可读消息之后的位置",
-  "When the oldest message was stored": "最早一条消息的存储时间",
-  "Bytes of the log that are in no queue yet": "日志中尚未分发到队列的字节数",
-  "Written and not yet synced": "已写入但尚未刷盘",
-  "Parts of the log that can't be read any more": "日志中已无法读取的部分",
-  "Queues whose files can't be written": "文件无法写入的队列",
-  "How long the oldest write has been under way": "最早一次未完成的写入已持续的时间",
-  "Messages stored a second, over 10 s, 1 min and 10 min":
-    "每秒存储的消息数（10 秒、1 分钟、10 分钟）",
-  "99 % or 99.9 % of sends took at most so many ms": "99 % 或 99.9 % 的发送不超过该毫秒数",
-  "Sends of a minute by how long they took": "一分钟内发送耗时的分布",
-  "The longest send since the start, in ms": "启动以来最长的发送耗时（毫秒）",
-  "Messages that could not be stored": "存储失败的消息数",
-  "Messages stored since the start": "启动以来存储的消息数",
-  "Bytes stored since the start": "启动以来存储的字节数",
-  "Bytes of a stored message, on average": "已存储消息的平均字节数",
-  "Messages stored from the start until then": "从启动到该时刻存储的消息数",
-  "CPU time of its process since the start, in µs": "进程启动以来的 CPU 时间（µs）",
-  "Memory that its process holds": "进程占用的常驻内存",
-  "Send requests that it has responded to": "已响应的发送请求数",
-  "Time that all sends have taken, in µs": "所有发送的总耗时（µs）",
-  "Sends that wait for the store": "等待存储的发送数",
-  "Pulls a second that found messages, over 10 s, 1 min and 10 min":
-    "每秒取到消息的拉取数（10 秒、1 分钟、10 分钟）",
-  "Pulls a second that found none": "每秒未取到消息的拉取数",
-  "All pulls a second": "每秒的拉取总数",
-  "Messages handed out a second": "每秒投递的消息数",
-  "Messages handed out from the start until then": "从启动到该时刻投递的消息数",
-  "Messages that wait for their time": "等待到期的消息数",
-  "Timed messages that are due within so many seconds": "在该秒数内到期的定时消息数",
-  "Seconds by which timed messages are late": "定时消息延误的秒数",
-  "Timed messages that are not in the wheel yet": "尚未进入时间轮的定时消息数",
-  "Timed messages taken in or delivered a second": "每秒接收或投递的定时消息数",
-  "For a delay level, the next offset to deliver and the end of its queue":
-    "某个延迟级别：已投递到的位点和已存储到的位点",
-  "Half messages whose transaction has not ended": "事务尚未结束的半消息数",
-  "Term and first position of the last masters' parts of the log":
-    "最近各主节点所写日志的任期和起始位置",
-  "Its id in controller mode": "它在 Controller 模式中的 ID",
-  "The latest term that it knows": "它所知的最新任期",
-  "The ids of the brokers that each send waits for": "每次发送都要等待的 Broker 的 ID",
-  "The members of the replica group, as this member sees them": "该成员所见的 DLedger 组",
-  "How many of these it holds now": "当前持有的数量",
-  "How many there were, how many were refused, how long they took": "总数、被拒绝的数量和耗时",
 
   // What is wrong with a field, behind its name
   "{0} is missing": "缺少 {0}",

@@ -53,6 +53,7 @@ export const firstLoadInChinese = (name) =>
     "zh.js",
     "zh_findings.js",
     ...(isOfRun(name) ? [] : ["zh_answers.js"]),
+    ...(name === "brokers" ? ["zh_status.js"] : []),
     translationsOf(`${PAGES}/pages/${name}.js`),
   );
 

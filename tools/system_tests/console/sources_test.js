@@ -43,6 +43,8 @@ const read = async (name) =>
 
 const withoutValues = (text) => text.replace(/({[^}]*})+/g, "{}");
 
+const isSentence = (text) => /(\b[a-z']+\b.*){3}|^[A-Z].* .*\.$/i.test(text) && / /.test(text);
+
 // The string literals of a file below src/console, but those of log lines.
 function literalsOf(name) {
   const code = readFileSync(`${PAGES}/../${name}`, "utf8")
@@ -67,7 +69,7 @@ test("row 50: Chinese has each sentence of a finding, and no other", async () =>
 
 test("row 50: Chinese has each sentence of the API's answers, and none that is gone", async () => {
   const answering = readdirSync(`${PAGES}/..`).filter((name) =>
-    /^(api_.*|access|alerts|browser|call|change_reader|console|input|messages|model|outcome|poller|recordings|setting_rules|status_keys|webhook)\.cc$/.test(
+    /^(api_.*|access|alerts|browser|call|change_reader|console|input|messages|model|outcome|poller|recordings|setting_rules|webhook)\.cc$/.test(
       name,
     ),
   );
@@ -95,7 +97,6 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
     formats.includes(text) ||
     formats.includes(`{} ${text}`) ||
     formats.includes(text.split(": ")[0]);
-  const isSentence = (text) => /(\b[a-z']+\b.*){3}|^[A-Z].* .*\.$/i.test(text) && / /.test(text);
   assert.deepEqual(
     own.filter((text) => isSentence(text) && !notShown.test(text) && !isKnown(text)),
     [],
@@ -117,6 +118,19 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
   };
   assert.deepEqual(
     formats.filter((format) => !all.some((text) => fits(format, text))),
+    [],
+  );
+});
+
+test("row 50: Chinese has each sentence about a broker's status, and none that is gone", async () => {
+  const known = Object.keys(await read("zh_status.js"));
+  const literals = literalsOf("status_keys.cc");
+  assert.deepEqual(
+    literals.filter((text) => isSentence(text) && !known.includes(text)),
+    [],
+  );
+  assert.deepEqual(
+    known.filter((text) => !literals.includes(text)),
     [],
   );
 });

@@ -18,7 +18,7 @@ import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { bytes, count, latency, percent, rate, time } from "../format.js";
 import { href } from "../router.js";
-import { learn, t, told } from "../words.js";
+import { learn, learnAnswers, t, told } from "../words.js";
 import { map } from "./map.js";
 
 export async function brokers() {
@@ -135,7 +135,11 @@ const forget = ({ address }) =>
 export async function broker({ path: [, given] }) {
   const named = given.includes(":") ? [] : (await get(["brokers"], { q: given, sort: "id" })).items;
   const address = named.find(({ name }) => name === given)?.address ?? given;
-  const [shown, past] = await Promise.all([get(["brokers", address]), history("broker", address)]);
+  const [shown, past] = await Promise.all([
+    get(["brokers", address]),
+    history("broker", address),
+    learnAnswers("./zh_status.js"),
+  ]);
   const live = !session.recording;
   return [
     heading(
