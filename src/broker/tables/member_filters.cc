@@ -1,14 +1,12 @@
 #include "broker/tables/member_filters.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <ranges>
 #include <utility>
 
 #include <tuple>
 #include "base/assert.h"
+#include "filter/canonical_expression.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -50,14 +48,8 @@ void LimitGraceTimes(TopicFilters& topic) {
 }  // namespace
 
 FilterKey FilterKey::Of(std::string_view type, std::string_view expression) {
-  if (type == filter::kSqlType) return {.is_sql = true, .expression = std::string(expression)};
-  const auto tags = filter::TagExpression::Parse(expression);
-  if (!tags.has_value()) return {.expression = std::string(expression)};
-  if (tags->matches_all()) return {.expression = std::string(filter::kSubscribeAll)};
-  // A single tag "*" must not become the expression that selects everything.
-  const bool is_star = tags->tags().size() == 1 && tags->tags().contains(filter::kSubscribeAll);
-  return {.expression = is_star ? std::string(expression)
-                                : fmt::format("{}", fmt::join(tags->tags(), " || "))};
+  return {.is_sql = type == filter::kSqlType,
+          .expression = filter::CanonicalExpression(type, expression)};
 }
 
 FilterKey FilterKey::Of(const wire::SubscriptionData& subscription) {
