@@ -137,6 +137,23 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The consumer group {{ $labels.consumer_group }} is more than 10 minutes behind in {{ $labels.topic }}"}
+      # While members differ, a busy consumer group owes some messages at any moment. They hold its
+      # offset back, so the age of its lag tells whether they wait long.
+      - alert: RocketMQMessagesWaitForMember
+        expr: >
+          sum by (cluster, consumer_group, topic) (
+            rocketmq_consumer_owed_messages > 0
+            and rocketmq_consumer_lag_latency_milliseconds > 180000
+          )
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} messages of {{ $labels.topic }} wait for a member of {{ $labels.consumer_group }} that selects them; run mqadmin consumerProgress"}
+      # It fires at half of the default of maxWaitForMemberMillis.
+      - alert: RocketMQOrderedGroupBlocked
+        expr: sum by (cluster, consumer_group, topic) (rocketmq_consumer_blocked_queues) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The ordered consumer group {{ $labels.consumer_group }} is blocked in {{ $labels.topic }} because its members differ; finish the deployment before messages become dead letters"}
       # increase() misses what a counter has counted before its first scrape. In both rules below, the
       # part after `or` finds that.
       - alert: RocketMQDeadLetters

@@ -518,3 +518,40 @@ tests:
           - exp_labels: {severity: warning, job: rocketmq, instance: "a:5557"}
             exp_annotations: {summary: "The certificate of a:5557 expires in less than 14 days; replace its files"}
       - {eval_time: 21m, alertname: RocketMQCertificateExpires, exp_alerts: []}
+
+  - name: owed messages and blocked queues fire when they wait long, and not while messages flow
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_consumer_owed_messages{job="mq",instance="a:5557",cluster="c",consumer_group="waits",topic="orders"}'
+        values: 40x9 stale
+      - series: 'rocketmq_consumer_blocked_queues{job="mq",instance="a:5557",cluster="c",consumer_group="waits",topic="orders"}'
+        values: 0x9 stale
+      - series: 'rocketmq_consumer_lag_latency_milliseconds{job="mq",instance="a:5557",cluster="c",consumer_group="waits",topic="orders"}'
+        values: 0+60000x9 0x5
+      - series: 'rocketmq_consumer_owed_messages{job="mq",instance="a:5557",cluster="c",consumer_group="flows",topic="orders"}'
+        values: 3x15
+      - series: 'rocketmq_consumer_blocked_queues{job="mq",instance="a:5557",cluster="c",consumer_group="flows",topic="orders"}'
+        values: 0x15
+      - series: 'rocketmq_consumer_lag_latency_milliseconds{job="mq",instance="a:5557",cluster="c",consumer_group="flows",topic="orders"}'
+        values: 5000x15
+      - series: 'rocketmq_consumer_owed_messages{job="mq",instance="a:5557",cluster="c",consumer_group="ordered",topic="orders"}'
+        values: 0x9 stale
+      - series: 'rocketmq_consumer_blocked_queues{job="mq",instance="a:5557",cluster="c",consumer_group="ordered",topic="orders"}'
+        values: 2x9 stale
+      - series: 'rocketmq_consumer_lag_latency_milliseconds{job="mq",instance="a:5557",cluster="c",consumer_group="ordered",topic="orders"}'
+        values: 0+60000x9 0x5
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RocketMQMessagesWaitForMember, exp_alerts: []}
+      - eval_time: 6m
+        alertname: RocketMQMessagesWaitForMember
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: waits, topic: orders}
+            exp_annotations: {summary: "40 messages of orders wait for a member of waits that selects them; run mqadmin consumerProgress"}
+      - {eval_time: 10m, alertname: RocketMQMessagesWaitForMember, exp_alerts: []}
+      - {eval_time: 4m, alertname: RocketMQOrderedGroupBlocked, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RocketMQOrderedGroupBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: ordered, topic: orders}
+            exp_annotations: {summary: "The ordered consumer group ordered is blocked in orders because its members differ; finish the deployment before messages become dead letters"}
+      - {eval_time: 10m, alertname: RocketMQOrderedGroupBlocked, exp_alerts: []}

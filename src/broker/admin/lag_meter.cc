@@ -4,10 +4,22 @@
 
 #include "broker/admin/measures.h"
 #include "broker/consume/light_backlogs.h"
+#include "broker/members/differences.h"
 #include "broker/tables/backlog.h"
 #include "wire/message.h"
 
 namespace rmq::broker {
+namespace {
+
+std::string LagLabels(Metadata& metadata, const std::string& group, const std::string& topic) {
+  return metrics::Labels(
+      {{"consumer_group", group},
+       {"is_retry", metrics::TrueOrFalse(wire::IsRetryTopic(topic))},
+       {"is_system", metrics::TrueOrFalse(IsOfSystem(metadata.topics(), topic, group))},
+       {"topic", topic}});
+}
+
+}  // namespace
 
 Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& page) {
   auto& lag =
@@ -40,11 +52,7 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
   const auto measure = [&](const std::string& group, const wire::TopicConfig& config) {
     const std::string topic = config.topic_name;  // It may be deleted during the reads.
     const auto [uncommitted, unpulled] = WaitingFor(group, config);
-    const std::string labels = metrics::Labels(
-        {{"consumer_group", group},
-         {"is_retry", metrics::TrueOrFalse(wire::IsRetryTopic(topic))},
-         {"is_system", metrics::TrueOrFalse(IsOfSystem(metadata_.topics(), topic, group))},
-         {"topic", topic}});
+    const std::string labels = LagLabels(metadata_, group, topic);
     lag.Add(uncommitted.count, labels);
     in_flight.Add(uncommitted.count - unpulled.count, labels);
     ready.Add(unpulled.count, labels);
@@ -58,6 +66,7 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
     if (const auto age = AgeMs(reading, topic, uncommitted)) lag_age.Add(*age, labels);
     if (const auto age = AgeMs(reading, topic, unpulled)) ready_age.Add(*age, labels);
   };
+  RMQ_TRY(MeasureDifferences(ctx, page));
   const Consumers consumers(metadata_);
   return metrics::ForEachInTurns(
       ctx, metadata_.offsets().all(), [&](std::string_view key, auto& /*offsets*/) {
@@ -65,6 +74,27 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
         const wire::TopicConfig* config = metadata_.topics().Find(TopicOfKey(key));
         if (config == nullptr || group == wire::kTransGroup) return;
         if (consumers.IsOwed(group, config->topic_name)) measure(group, *config);
+      });
+}
+
+// Client ids and filters change with each deployment, so they are no labels.
+Result<void> LagMeter::MeasureDifferences(Context& ctx, metrics::Page& page) {
+  auto& variants =
+      page.Gauge("rocketmq_consumer_subscription_variants",
+                 "In how many ways the members of a consumer group subscribe, if they differ.");
+  auto& owed = page.Gauge("rocketmq_consumer_owed_messages",
+                          "Messages that wait for a member that selects them.");
+  auto& blocked = page.Gauge("rocketmq_consumer_blocked_queues",
+                             "Queues in which an ordered consumer group waits for such a member.");
+  return metrics::ForEachInTurns(
+      ctx, metadata_.groups().all(), [&](const std::string& group, auto& /*config*/) {
+        for (const wire::TopicDifference& difference : DifferencesOf(metadata_, group)) {
+          const std::string labels = LagLabels(metadata_, group, difference.topic);
+          variants.Add(std::ssize(difference.filters) + (difference.unsubscribed_count > 0 ? 1 : 0),
+                       labels);
+          owed.Add(difference.owed_count, labels);
+          blocked.Add(std::ssize(difference.blocked_queue_ids), labels);
+        }
       });
 }
 

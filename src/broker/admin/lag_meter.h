@@ -4,7 +4,7 @@
 //
 // A time is the age of the oldest such message, and has to be read from the store. The meter
 // remembers it until the next scrape: a group that stands still costs no read. Only a master uses
-// it. One executor. Rules: METRICS-7, METRICS-9.
+// it. One executor. Rules: METRICS-7, METRICS-9, METRICS-33.
 #pragma once
 
 #include <map>
@@ -42,6 +42,7 @@ class LagMeter {
   };
   using Places = std::map<std::tuple<std::string, int32_t, QueueOffset>, Place>;
 
+  Result<void> MeasureDifferences(Context& ctx, metrics::Page& page);
   // Not committed, and not pulled.
   std::pair<Waiting, Waiting> WaitingFor(const std::string& group,
                                          const wire::TopicConfig& topic) const;
