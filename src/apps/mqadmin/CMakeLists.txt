@@ -23,6 +23,7 @@ rmq_library(NAME mqadmin_commands
     ha_verdict.cc
     lite.cc
     lookups.cc
+    member_differences.cc
     messages.cc
     mqadmin.cc
     name_servers.cc

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "apps/mqadmin/lookups.h"
+#include "apps/mqadmin/member_differences.h"
 #include "base/text.h"
 #include "wire/mq_version.h"
 
@@ -144,8 +145,22 @@ Json RunningInfoJson(Session& s, const std::string& id, const wire::ConsumerRunn
                      {"troubles", TroublesOf(id, info, s.clock().WallNow())}});
 }
 
+// Empty for Apache's brokers. A broker that refuses is left out, because this only explains.
+DifferencesByBroker FetchDifferences(Context& ctx, Session& s, const Members& members) {
+  std::map<std::string, std::string> addresses;  // by broker name
+  for (const auto& [id, broker] : members.broker_of) addresses[broker.name] = broker.address;
+  DifferencesByBroker differences;
+  for (const auto& [name, address] : addresses) {
+    auto stats = client::FetchConsumeStats(ctx, s.client(), address, s.args.Text("g"), "");
+    if (stats.has_value() && stats->differences.has_value()) {
+      differences[name] = *std::move(stats->differences);
+    }
+  }
+  return differences;
+}
+
 // Whether the members subscribe alike, and no queue is with two of them.
-void JudgeMembers(Session& s, const Members& members, const RunningInfos& infos) {
+void JudgeMembers(Context& ctx, Session& s, const Members& members, const RunningInfos& infos) {
   std::set<std::set<std::string>> variants;
   std::set<MessageQueue> owned;
   bool shared = false;
@@ -160,6 +175,9 @@ void JudgeMembers(Session& s, const Members& members, const RunningInfos& infos)
   }
   if (variants.size() > 1) {
     s.out.Print("\n\nWARN: Different subscription in the same group of consumer!!!\n");
+    const DifferencesByBroker differences = FetchDifferences(ctx, s, members);
+    if (!differences.empty()) s.out.Print("Each message goes to a member that selects it.\n");
+    PrintDifferences(s.out, differences);
   } else {
     const bool broadcasts = members.group.message_model == wire::MessageModel::kBroadcasting;
     s.out.Print("\n\nSame subscription in the same group of consumer\n\nRebalance {}\n",
@@ -195,7 +213,7 @@ Result<void> ConsumerStatus(Context& ctx, Session& s) {
     s.out.Print("{:<10} {:<40} {:<20} {}\n", ++index, member.client_id,
                 wire::MqVersionName(member.version), path.value_or("-"));
   }
-  JudgeMembers(s, members, infos);
+  JudgeMembers(ctx, s, members, infos);
   return {};
 }
 

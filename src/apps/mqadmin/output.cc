@@ -15,6 +15,11 @@ Json JsonObject(std::initializer_list<Cell> cells) {
   return {"{" + text + "}"};
 }
 
+void AddCell(Json& object, const Cell& cell) {
+  object.text.back() = ',';
+  object.text += JsonObject({cell}).text.substr(1);
+}
+
 Json JsonList(const std::vector<Json>& items) {
   std::string text;
   for (const Json& item : items) {

@@ -35,6 +35,8 @@ struct Cell {
   Json json;
 };
 Json JsonObject(std::initializer_list<Cell> cells);
+// REQUIRES: `object` is a JSON object that has a member.
+void AddCell(Json& object, const Cell& cell);
 Json JsonList(const std::vector<Json>& items);
 
 class Output {

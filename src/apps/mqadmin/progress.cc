@@ -2,6 +2,7 @@
 #include <cmath>
 
 #include "apps/mqadmin/lookups.h"
+#include "apps/mqadmin/member_differences.h"
 #include "wire/mq_version.h"
 #include "wire/name_rules.h"
 
@@ -43,14 +44,21 @@ void ForEachProgress(const wire::ConsumeStatsList& list, Visit visit) {
   }
 }
 
-Result<wire::ConsumeStats> FetchProgress(Context& ctx, Session& s, const Brokers& brokers) {
+struct GroupProgress {
+  std::map<MessageQueue, wire::OffsetWrapper> offset_table;
+  double consume_tps = 0;
+  DifferencesByBroker differences;
+};
+
+Result<GroupProgress> FetchProgress(Context& ctx, Session& s, const Brokers& brokers) {
   const std::string group = s.args.Text("g");
-  wire::ConsumeStats all;
+  GroupProgress all;
   for (auto& [broker, stats] : s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
          return client::FetchConsumeStats(own, s.client(), asked.address, group, s.args.Text("t"));
        })) {
     all.offset_table.merge(stats.offset_table);
     all.consume_tps += stats.consume_tps;
+    if (stats.differences.has_value()) all.differences[broker.name] = *std::move(stats.differences);
   }
   // For any name a broker shows the queues of a topic as unread.
   if (std::ranges::all_of(all.offset_table,
@@ -66,7 +74,7 @@ Result<wire::ConsumeStats> FetchProgress(Context& ctx, Session& s, const Brokers
 
 Result<void> ProgressOfOne(Context& ctx, Session& s, const Brokers& brokers) {
   const std::string group = s.args.Text("g");
-  RMQ_TRY(const wire::ConsumeStats stats, FetchProgress(ctx, s, brokers));
+  RMQ_TRY(const GroupProgress stats, FetchProgress(ctx, s, brokers));
   const bool with_members = s.args.Bool("s");
   std::map<MessageQueue, std::optional<std::string>> member_of;
   if (with_members) {
@@ -92,10 +100,15 @@ Result<void> ProgressOfOne(Context& ctx, Session& s, const Brokers& brokers) {
     s.out.Print(
         "{:<20} {:<20} {}\n", LagOf(offsets), InflightOf(offsets),
         offsets.last_timestamp <= 0 ? "N/A" : SecondText(s.clock(), offsets.last_timestamp));
-    s.out.Row(ProgressJson(group, queue, offsets, member_of[queue]));
+    Json row = ProgressJson(group, queue, offsets, member_of[queue]);
+    if (const auto* found = FindDifference(stats.differences, queue.broker_name, queue.topic)) {
+      AddCell(row, {"difference", *found});
+    }
+    s.out.Row(row);
   }
   s.out.Print("\nConsume TPS: {:.2f}\nConsume Diff Total: {}\nConsume Inflight Total: {}\n",
               stats.consume_tps, lag, inflight);
+  PrintDifferences(s.out, stats.differences);
   return {};
 }
 
