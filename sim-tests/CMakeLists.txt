@@ -189,8 +189,9 @@ rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replic
 # Our mqadmin in front of a cluster.
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
   scenarios/vanished_group_test.cc scenarios/added_group_test.cc scenarios/cluster_file_test.cc
-  scenarios/lite_topics_test.cc
-  scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)
+  scenarios/lite_topics_test.cc scenarios/member_reports_test.cc
+  scenarios/replica_scenario.cc scenarios/scenario.cc
+  DEPS rmq::harness rmq::metrics_for_test rmq::mqadmin_commands)
 
 # Groups of brokers that share a catalog.
 rmq_test(NAME catalog_test SRCS scenarios/catalog_test.cc scenarios/catalog_size_test.cc
@@ -216,7 +217,7 @@ rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc c
   scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq_recorder rmq::console rmq::http_for_test)
 target_sources(console_test PRIVATE console/differences_test.cc console/proxies_test.cc
-  console/stored_files_test.cc console/outage_test.cc)
+  console/stored_files_test.cc console/outage_test.cc console/members_test.cc)
 
 # The changes of all tools in the Console's audit.
 rmq_test(NAME audit_test SRCS console/audit_test.cc console/desk.cc

@@ -260,20 +260,6 @@ SIM_TEST(WhyItLags, NothingIsSaidOfAHealthyGroup) {
 }
 
 // CONSOLE-6.
-SIM_TEST(WhyItLags, MembersSubscribeToDifferentTags) {
-  Scenario s(ctx, sim, {.brokers = 1});
-  s.Begin();
-  Desk desk(s);
-  const Reader one(s, {.group = "billing"}, nullptr, "paid");
-  const Reader two(s, {.group = "billing"}, nullptr, "refunded");
-  desk.Watch(seconds(3));
-
-  EXPECT_THAT(Reasons(desk), ElementsAre("subscriptions_differ"));
-  EXPECT_THAT(desk.Get("groups")["items.0.why"],
-              HasSubstr(two.id() + " subscribes to \"refunded\""));
-}
-
-// CONSOLE-6.
 SIM_TEST(WhyItLags, ConsumptionIsSwitchedOffOrTheTopicUnreadable) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();

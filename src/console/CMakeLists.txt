@@ -16,7 +16,7 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPER
 rmq_library(NAME console_model
   SRCS dead_letter_marks.cc drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
     catalog_findings.cc differences.cc proxy_roster.cc refusal_findings.cc
-    controller_states.cc group_findings.cc incidents.cc server_findings.cc
+    controller_states.cc group_findings.cc incidents.cc member_findings.cc server_findings.cc
   DEPS rmq::filter rmq::runtime)
 rmq_test(NAME console_findings_test SRCS server_findings_test.cc DEPS rmq::console_model)
 

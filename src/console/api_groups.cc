@@ -139,6 +139,38 @@ Json MembersOf(const GroupState& group) {
   return members;
 }
 
+Json SomeMembers(int64_t count, const std::vector<std::string>& client_ids) {
+  return Json::Object({{"members", count}, {"clientIds", Json::Array(client_ids)}});
+}
+
+Json DifferenceRow(const BrokerState& broker, const wire::TopicDifference& difference) {
+  Json filters = Json::Array();
+  for (const wire::FilterOfMembers& filter : difference.filters) {
+    filters.Push(SomeMembers(filter.member_count, filter.client_ids)
+                     .Set("type", filter.expression_type)
+                     .Set("expression", filter.expression));
+  }
+  return Json::Object({{"topic", difference.topic},
+                       {"broker", broker.name},
+                       {"filters", filters},
+                       {"unsubscribed", SomeMembers(difference.unsubscribed_count,
+                                                    difference.unsubscribed_client_ids)},
+                       {"waiting", difference.owed_count},
+                       {"blockedQueues", Json::Array(difference.blocked_queue_ids)}});
+}
+
+// CONSOLE-112.
+Json DifferenceRows(const GroupState& group) {
+  Json rows = Json::Array();
+  for (const GroupState::Part& part : group.parts) {
+    if (!part.row->differences.has_value()) continue;
+    for (const wire::TopicDifference& difference : *part.row->differences) {
+      rows.Push(DifferenceRow(*part.broker, difference));
+    }
+  }
+  return rows;
+}
+
 // Where brokers differ, those that stop the group show. It is orderly only if it is so at all.
 Json SettingsOf(const GroupState& group) {
   const auto shown = std::ranges::min_element(group.parts, {}, [](const GroupState::Part& part) {
@@ -208,6 +240,7 @@ Reply GetGroup(Call& call) {
                                     .Set("drainSeconds", group->DrainSeconds())
                                     .Set("queueList", queues)
                                     .Set("lite", LiteTopicsOf(*group, call.state->at))
+                                    .Set("differences", DifferenceRows(*group))
                                     .Set("memberList", MembersOf(*group))
                                     .Set("config", SettingsOf(*group))
                                     .Set("brokers", brokers));

@@ -34,14 +34,23 @@ struct LifeSpan {
   std::string group;
 };
 
-const wire::SimpleSubscriptionData* SubscriptionOf(const GroupState& group,
-                                                   std::string_view topic) {
+bool LeavesOut(const wire::SimpleSubscriptionData& subscription, const MessageExt& message) {
+  const auto filter = Filter::Parse(subscription.expression_type, subscription.expression);
+  return filter.has_value() && !filter->Matches(message);
+}
+
+// Of a member that selects the message, or else of the first one that subscribes to the topic.
+const wire::SimpleSubscriptionData* SubscriptionOf(const GroupState& group, std::string_view topic,
+                                                   const MessageExt& message) {
+  const wire::SimpleSubscriptionData* first = nullptr;
   for (const wire::SurveyedMember* member : group.members) {
     const auto found =
         std::ranges::find(member->subscriptions, topic, &wire::SimpleSubscriptionData::topic);
-    if (found != member->subscriptions.end()) return &*found;
+    if (found == member->subscriptions.end() || (first != nullptr && *found == *first)) continue;
+    if (!LeavesOut(*found, message)) return &*found;
+    if (first == nullptr) first = &*found;
   }
-  return nullptr;
+  return first;
 }
 
 // All stored messages with its id: in its topic, where they wait, and among retries and dead
@@ -225,12 +234,10 @@ Standing StandingOf(Call& call, const GroupState& group, const std::string& orig
     return {"retrying", fmt::format("It waits for retry {}.", last->reconsume_times),
             DueTimeOf(call, *last)};
   }
-  if (const auto* subscription = again ? nullptr : SubscriptionOf(group, origin)) {
-    const auto filter = Filter::Parse(subscription->expression_type, subscription->expression);
-    if (filter.has_value() && !filter->Matches(*last)) {
-      return {"filtered",
-              fmt::format("The subscription \"{}\" leaves it out.", subscription->expression)};
-    }
+  const auto* subscription = again ? nullptr : SubscriptionOf(group, origin, *last);
+  if (subscription != nullptr && LeavesOut(*subscription, *last)) {
+    return {"filtered",
+            fmt::format("The subscription \"{}\" leaves it out.", subscription->expression)};
   }
   const auto queue = std::ranges::find_if(group.queues, [&](const QueueLag& one) {
     return one.topic == last->queue.topic && one.broker->name == last->queue.broker_name &&
@@ -452,7 +459,7 @@ Reply GetExplanation(Call& call) {
   RMQ_TRY(const MessagePtr message, FetchMessage(call, call.names));
   if (const auto name = call.input.Text("group")) {
     RMQ_TRY(const GroupState* group, call.Group(*name));
-    const auto* subscription = SubscriptionOf(*group, OriginOf(*message));
+    const auto* subscription = SubscriptionOf(*group, OriginOf(*message), *message);
     if (subscription == nullptr) {
       return Refuse(
           404, fmt::format("no member of {} subscribes to {} now", *name, OriginOf(*message)),

@@ -7,9 +7,9 @@
 
 #include "console/differences.h"
 #include "console/findings.h"
+#include "console/member_findings.h"
 #include "console/pop_mode.h"
 #include "console/refusal_findings.h"
-#include "filter/tag_expression.h"
 #include "wire/name_rules.h"
 #include "wire/pop_headers.h"
 #include "wire/topic_config.h"
@@ -40,51 +40,6 @@ std::string AndOthers(size_t count) {
   return count == 1
              ? ""
              : fmt::format(" (and {})", Counted(static_cast<int64_t>(count) - 1, "other queue"));
-}
-
-// "a||b" and "b || a" are the same.
-std::string Meaning(const wire::SimpleSubscriptionData& subscription) {
-  if (subscription.expression_type != filter::kTagType) return subscription.expression;
-  const auto tags = filter::TagExpression::Parse(subscription.expression);
-  if (!tags.has_value()) return subscription.expression;
-  return tags->matches_all() ? "*" : fmt::format("{}", fmt::join(tags->tags(), " || "));
-}
-
-std::map<std::string_view, std::string> MeaningsOf(const wire::SurveyedMember& member) {
-  std::map<std::string_view, std::string> meanings;
-  for (const wire::SimpleSubscriptionData& subscription : member.subscriptions) {
-    if (!wire::IsRetryTopic(subscription.topic))
-      meanings[subscription.topic] = Meaning(subscription);
-  }
-  return meanings;
-}
-
-void FindDifferentSubscriptions(const GroupState& group, Findings& findings) {
-  if (group.members.size() < 2) return;
-  const auto says = [](const auto& meanings, std::string_view topic) {
-    const auto found = meanings.find(topic);
-    return found == meanings.end() ? "does not subscribe to it"
-                                   : fmt::format("subscribes to \"{}\"", found->second);
-  };
-  const wire::SurveyedMember& first = *group.members.front();
-  const auto of_first = MeaningsOf(first);
-  for (const wire::SurveyedMember* other : group.members) {
-    if (other->subscriptions == first.subscriptions) continue;
-    const auto of_other = MeaningsOf(*other);
-    for (const auto* meanings : {&of_first, &of_other}) {
-      for (const auto& [topic, meaning] : *meanings) {
-        if (says(of_first, topic) == says(of_other, topic)) continue;
-        return findings.push_back(
-            {"subscriptions_differ", Level::kError,
-             fmt::format(
-                 "Members disagree about {}: {} {}, {} {}. Messages are skipped or stay unread.",
-                 topic, first.client_id, says(of_first, topic), other->client_id,
-                 says(of_other, topic)),
-             "Give all members the same subscriptions, or use a separate consumer group for each "
-             "kind of member."});
-      }
-    }
-  }
 }
 
 void FindSharedClientId(const GroupState& group, Findings& findings) {
@@ -167,23 +122,17 @@ bool FindObstacles(const GroupState& group, const State& state, Findings& findin
   return findings.size() > before || group.members.empty();
 }
 
-double PatienceWith(const GroupState& group) {
-  for (const auto& [topic, meaning] : MeaningsOf(*group.members.front())) {
-    if (meaning != "*") return kBehindSecondsWithFilter;
-  }
-  return kBehindSeconds;
-}
-
 Finding UnownedFinding(const GroupState& group, const std::vector<const QueueLag*>& unowned) {
   int64_t lag = 0;
   for (const QueueLag* queue : unowned) lag += queue->lag;
   return {"queue_without_owner", Level::kError,
           fmt::format("No member reads {}{}, with {} waiting.", QueueName(*unowned.front()),
                       AndOthers(unowned.size()), Counted(lag, "message")),
-          group.members.size() == 1 ? "Check that the only consumer can reach this broker, and "
-                                      "look at its log and its allocation strategy."
-                                    : "All members must have the same subscriptions and the same "
-                                      "allocation strategy, and reach this broker."};
+          group.members.size() == 1
+              ? "Check that the only consumer can reach this broker, and "
+                "look at its log and its allocation strategy."
+              : "All members must subscribe to the same topics, have the same "
+                "allocation strategy, and reach this broker."};
 }
 
 // For how long the offset has stood in front of a message.
@@ -241,24 +190,27 @@ std::set<std::optional<std::string_view>> BusyMembers(const GroupState& group, d
   return busy;
 }
 
-// True: there are some.
+// True: there are some. Those that wait for another member have their own finding (CONSOLE-112).
 bool FindStillQueues(const GroupState& group, double patience, Findings& findings) {
   const double stuck_seconds =
       std::clamp(kStuckPauses * group.longest_pause_seconds, kLeastStuckSeconds, kMostStuckSeconds);
   const auto busy = BusyMembers(group, patience, stuck_seconds);
   std::vector<const QueueLag*> unowned;
   std::vector<const QueueLag*> stuck;
+  bool waits_for_member = false;
   for (const QueueLag& queue : group.queues) {
     if (!StandsStill(queue, patience)) continue;
     if (queue.owner == "") {
       unowned.push_back(&queue);
+    } else if (MayWaitForMember(group, queue)) {
+      waits_for_member = true;
     } else if (SecondsAtMessage(&queue) >= stuck_seconds && !busy.contains(queue.owner)) {
       stuck.push_back(&queue);
     }
   }
   if (!unowned.empty()) findings.push_back(UnownedFinding(group, unowned));
   if (!stuck.empty()) findings.push_back(StuckFinding(group, stuck));
-  return !unowned.empty() || !stuck.empty();
+  return !unowned.empty() || !stuck.empty() || waits_for_member;
 }
 
 // CONSOLE-92. The age of the oldest waiting message that the consumers could have read.
@@ -411,9 +363,9 @@ void FindBrokerOutages(const GroupState& group, Findings& findings) {
 std::vector<Finding> FindingsOf(const GroupState& group, const State& state) {
   Findings findings;
   const bool blocked = FindObstacles(group, state, findings);
-  FindDifferentSubscriptions(group, findings);
+  const double patience = UsesFilter(group) ? kBehindSecondsWithFilter : kBehindSeconds;
+  FindDifferentSubscriptions(group, patience, findings);
   if (!blocked && group.lag.value_or(0) > 0) {
-    const double patience = PatienceWith(group);
     if (IsPop(group.consume_type)) {
       FindPopBacklog(group, patience, findings);
     } else if (!FindStillQueues(group, patience, findings)) {

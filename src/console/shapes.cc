@@ -107,10 +107,13 @@ GroupRow = {name: text, kind: 'normal' | 'system', members: int, mode: 'push' | 
 GroupSettings = {consumeEnable?: bool, consumeBroadcastEnable?: bool, consumeMessageOrderly?: bool,
   retryQueueNums?: int, retryMaxTimes?: int, consumeTimeoutMinute?: int}
 Subscription = {topic: text, type: text, expression: text}
+SomeMembers = {members: int, clientIds: [text]}
 Group = {...GroupRow, ...OfState, findings: [Finding], drainSeconds: number?, config: GroupSettings,
   queueList: [{...Queue, min: offset, max: offset, committed: offset?, lag: int?, lagSeconds: number?,
     owner: text?, ...Unknown}],
   lite: {parent: text, subscriptions: int, deepest: [{name: text, broker: text, lag: int, lagSeconds: number?}]}?,
+  differences: [{topic: text, broker: text, waiting: int, blockedQueues: [int], unsubscribed: SomeMembers,
+    filters: [{type: text, expression: text, ...SomeMembers}]}],
   memberList: [{...Client, queues: int, subscriptions: [Subscription]}], brokers: [text]}
 Member = {properties: {*: text}, subscriptions: [Subscription], stack: text?,
   queues: [{...Queue, committed: offset?, cached: int, locked: bool, lastPull: time?, lastConsume: time?}]}

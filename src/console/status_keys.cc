@@ -84,6 +84,7 @@ constexpr std::pair<std::string_view, std::string_view> kDropReasons[] = {
     {"dead_lettered", "A consumer group used up its retries. The message is among its dead letters"},
     {"no_retry_queue", "A consumer group without retry queues failed to consume the message"},
     {"oneway_refused", "A one-way send was refused. Its producer gets no response"},
+    {"no_member_selects", "The message waited for a member that selects it, and none is left"},
     {"left_by_apache", "The message waited in state that only Apache's broker reads"},
 };
 // clang-format on

@@ -1,8 +1,17 @@
 // The Chinese of findings, by the formats that the server makes them of: see inWords in words.js.
 // The sentences come first, then what stands in them. Of several that fit, the first counts.
 export default {
-  "Members disagree about {0}: {1} {2}, {3} {4}. Messages are skipped or stay unread.":
-    "成员对 {0} 的订阅不一致：{1} {2}，{3} {4}。消息会被跳过或无人读取。",
+  "Members disagree about {0}: {1}, but {2}. Messages are skipped or stay unread.":
+    "成员对 {0} 的订阅不一致：{1}，而 {2}。消息会被跳过或无人读取。",
+  "Members disagree about {0}: {1}, but {2}. Each message goes to a member that selects it.":
+    "成员对 {0} 的订阅不一致：{1}，而 {2}。每条消息都会投递给订阅它的成员。",
+  "Members disagree about {0}: {1}, but {2}. The consumer group has {3} waiting for another member.":
+    "成员对 {0} 的订阅不一致：{1}，而 {2}。有 {3}在等待其他成员。",
+  "Members disagree about {0}: {1}, but {2}. To keep the order, the consumer group waits for another member in {3}.":
+    "成员对 {0} 的订阅不一致：{1}，而 {2}。为保持顺序，有 {3}在等待其他成员。",
+  "This is normal during a rolling deployment.": "这在滚动发布期间是正常的。",
+  "Finish the deployment or roll it back. Messages that wait too long are dropped or become dead letters.":
+    "请完成或回滚发布。等待过久的消息会被丢弃或成为死信。",
   "Give all members the same subscriptions, or use a separate consumer group for each kind of member.":
     "让所有成员使用相同的订阅，或为每类成员使用单独的消费组。",
   "{0} and {1} have the same client id {2}, so they read the same queues.":
@@ -35,8 +44,8 @@ export default {
   "An admin can see these users under Users, and copy each from one broker to the others.":
     "管理员可在“用户”页查看，并复制到其他 Broker。",
   "No member reads {0}, with {1} waiting.": "没有成员读取 {0}，{1}在等待。",
-  "All members must have the same subscriptions and the same allocation strategy, and reach this broker.":
-    "所有成员的订阅和分配策略必须相同，并且都能连接该 Broker。",
+  "All members must subscribe to the same topics, have the same allocation strategy, and reach this broker.":
+    "所有成员订阅的主题和分配策略必须相同，并且都能连接该 Broker。",
   "{0} has stood at offset {1} for {2}: {3} does not get past that message.":
     "{0} 停在位点 {1} 已有 {2}：{3} 无法越过这条消息。",
   "{0} queues have stood for up to {1}, each at a message that its member does not get past.":
@@ -191,7 +200,7 @@ export default {
   "Start it. If it is gone for good, run mqadmin forgetBrokerGroup.":
     "请启动它。若已永久下线，请运行 mqadmin forgetBrokerGroup。",
 
-  "does not subscribe to it": "未订阅",
+  "{0} does not subscribe to it": "{0} 未订阅",
   "they are not signed": "请求未签名",
   "their user does not exist": "用户不存在",
   "User:{0} signs with a wrong password": "用户 {0} 的密码错误",
@@ -199,12 +208,15 @@ export default {
   "User:{0} is disabled": "用户 {0} 已停用",
   "User:{0} lacks a permission": "用户 {0} 缺少权限",
   "they exceed a rate limit": "超出了速率限制",
-  "subscribes to {0}": "订阅了 {0}",
+  '{0} subscribes to "{1}"': "{0} 订阅了“{1}”",
+  'a former member subscribed to "{0}"': "已离开的成员订阅过“{0}”",
   "{0} messages a second while {1} arrive": "每秒消费 {0} 条，到达 {1} 条",
   "{0} (and {1} other queues)": "{0}（及另外 {1} 个队列）",
   "{0} (and 1 other queue)": "{0}（及另外 1 个队列）",
   "{0} messages": "{0} 条消息",
   "1 message": "1 条消息",
+  "{0} queues": "{0} 个队列",
+  "1 queue": "1 个队列",
   "its member": "其成员",
   "no response within 3 s": "3 秒内没有响应",
   "it has left the NameServers": "它已从 NameServer 消失",

@@ -35,6 +35,8 @@ export default {
   "A consumer group without retry queues failed to consume the message":
     "没有重试队列的消费组未能消费该消息",
   "A one-way send was refused. Its producer gets no response": "单向发送被拒绝，生产者不会收到应答",
+  "The message waited for a member that selects it, and none is left":
+    "消息在等待订阅它的成员，但这样的成员已不存在",
   "The message waited in state that only Apache's broker reads":
     "消息所在的状态只有 Apache 的 Broker 能读取",
   "When it was started, in ms since 1970": "启动时间（自 1970 年起的毫秒数）",

@@ -190,9 +190,11 @@ journey("row 33: members that subscribe to different tags are flagged", async (o
   await (await cluster.client(broker.address)).join("mixed", "one", "Orders", "paid", [0]);
   await (await cluster.client(broker.address)).join("mixed", "two", "Orders", "refunded", [1]);
   const page = await open(server, "groups/mixed/members");
-  await sees(page.locator(".notice.bad"), /subscri/i);
-  await sees(row(page, "one").locator(".bad"), "paid");
-  await sees(row(page, "two").locator(".bad"), "refunded");
+  await sees(card(page, "Needs attention").or(card(page, "Why it lags")), "Members disagree");
+  await sees(card(page, "Different subscriptions"), /paid: one\s*refunded: two/);
+  await sees(page.locator(".toned.warn").first(), "paid");
+  await sees(page.locator(".toned.warn").last(), "refunded");
+  await inspectInAllLooks(page, "different_subscriptions");
 });
 
 journey("row 35: a group is made, changed, given another's offsets, and deleted", async (open) => {

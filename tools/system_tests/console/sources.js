@@ -12,7 +12,7 @@ export const files = readdirSync(PAGES, { recursive: true, withFileTypes: true }
 
 // The file of translations that is loaded with a file of the pages.
 export function translationsOf(file) {
-  const own = /^\/(?:pages\/)?(run|user|scaling|proxies|recover|alerts|disk)/;
+  const own = /^\/(?:pages\/)?(run|user|scaling|proxies|recover|alerts|disk|differences)/;
   const name = file.slice(PAGES.length).match(own)?.[1];
   return name ? `zh_${name === "user" ? "users" : name}.js` : "zh.js";
 }

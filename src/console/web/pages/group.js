@@ -27,7 +27,7 @@ import { figure, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, rate, seconds, time } from "../format.js";
 import { route } from "../router.js";
-import { inWords, t } from "../words.js";
+import { inWords, learn, t } from "../words.js";
 import { editGroup } from "./groups.js";
 import { resetOffsets } from "./reset.js";
 
@@ -106,10 +106,12 @@ async function member(group, { member, stack }) {
   );
 }
 
-async function members({ name, memberList, consistent }) {
+async function members({ name, memberList, findings }) {
   const { query } = route();
+  const level = findings.find(({ code }) => code === "subscriptions_differ")?.level;
+  const tone = level && (level === "error" ? "bad" : "warn");
   const subscription = ({ topic, expression }) =>
-    h("", topicLink(topic), " ", toned(h("code", expression), consistent === false && "bad"));
+    h("", topicLink(topic), " ", toned(h("code", expression), tone));
   return [
     h(
       ".card",
@@ -127,6 +129,11 @@ async function members({ name, memberList, consistent }) {
     ),
     query.member && (await member(name, query).catch(failure)),
   ];
+}
+
+async function differences(rows) {
+  await learn("./zh_differences.js");
+  return (await import("./differences.js")).differences(rows);
 }
 
 // A finding, with a link to where its remedy begins.
@@ -181,6 +188,7 @@ export async function group({ path: [, name, tab] }) {
       tile(t`Retries`, "retrying"),
       tile(t`Dead letters`, "openDeadLetters"),
     ),
+    shown.differences.length > 0 && (await differences(shown.differences)),
     await tabs(t`Consumer group`, ["groups", name], {
       queues: [t`Queues`, () => progress(shown)],
       members: [t`Members`, () => members(shown)],
