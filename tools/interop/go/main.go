@@ -37,6 +37,7 @@ func main() {
 	failover := flag.Bool("failover", false, "send and consume until the input ends: for tools/failover")
 	steadyTopic := flag.String("steady", "", "the same on this topic, slowly and with default settings")
 	access := flag.Bool("access", false, "try users with and without rights: for tools/interop/access")
+	deployed := flag.String("deployed", "", "be this instance of the system test deployments")
 	flag.Parse()
 	if os.Getenv("INTEROP_SHOW") == "" {
 		rlog.SetLogLevel("fatal")
@@ -46,6 +47,13 @@ func main() {
 	if *access {
 		runAccess(s, r)
 		os.Exit(r.failed)
+	}
+	if *deployed != "" {
+		if err := runDeployed(s, *deployed, flag.Args()); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
 	}
 	if *steadyTopic != "" {
 		r.run("steady", func() (string, error) { return steady(s, *steadyTopic) })
