@@ -180,7 +180,7 @@ SIM_TEST(Recording, AFileThatIsNoneIsNamed) {
   Scenario s(ctx, sim, {.brokers = 0});
   const Desk desk(s, {.recording = "/run"});
 
-  EXPECT_THAT(desk.ended().error().message(), HasSubstr("/run: not a recording"));
+  EXPECT_THAT(desk.ended().error().message(), HasSubstr("/run: this is a script"));
 }
 
 }  // namespace
