@@ -107,6 +107,8 @@ def pair_with_a_backup(group: Group, of_controllers: bool) -> tuple[Member, Memb
         server.start()
     assert group.controlled_master(pair) is master
     bodies += send(master, range(10, 99))
+    # The master may have gone on without the slave while that was starting.
+    assert group.controlled_master(pair) is master
     # The master and the controllers note the commits a moment later (HA-121, CONTROLLER-16).
     notes = [master.store / "config/committed"]
     if not of_controllers:
