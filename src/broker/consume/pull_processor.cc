@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "broker/common/long_poll_memory.h"
+#include "broker/members/owed_rules.h"
 #include "remoting/line.h"
 #include "wire/light_queues.h"
 #include "wire/record_checksum.h"
@@ -358,6 +359,12 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
     return false;
   }
   pull.selector = std::move(*selector);
+  if (pull.selector.tag_count() > 0 || pull.selector.looks_at_properties()) {
+    pull.is_mixed |=
+        (header.sys_flag & wire::kPullHasSubscriptionFlag) != 0 &&
+        DiffersFromKnownFilter(metadata_.clients().filters().Find(header.consumer_group),
+                               header.topic, type, text);
+  }
   return true;
 }
 

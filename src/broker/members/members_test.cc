@@ -540,6 +540,27 @@ SIM_TEST(PoppingMembers, HoldBackOnlyTheMessageGroupOfAnOwedMessage) {
   EXPECT_THAT(desk.PopBodies({.exp = "A || B", .order = true}), ElementsAre("B0", "A1"));
 }
 
+// MEMBERS-5. A new member may read before its first heartbeat has reached this broker.
+SIM_TEST(PoppingMembers, LeaveAMessageThoughNoHeartbeatHasNamedTheirFilter) {
+  Rollout desk(ctx, sim);
+  desk.old.Subscribe("A || B");
+  desk.PutAll({"A0", "B1", "C2"});
+  EXPECT_THAT(desk.PopBodies({.exp = "A"}), ElementsAre("A0"));
+  EXPECT_THAT(desk.PopBodies({.exp = "B||A"}), ElementsAre("B1"));
+}
+
+// MEMBERS-5.
+SIM_TEST(DifferingMembers, APullWhoseFilterNoHeartbeatHasNamedLeavesMessagesOwed) {
+  Rollout desk(ctx, sim);
+  desk.old.Subscribe("A || B");
+  desk.PutAll({"A0", "B1", "A2"});
+  RemotingCommand pull = PullRequestOf({.topic = "T"});
+  pull.ext_fields.Set("subscription", "A");
+  EXPECT_THAT(BodiesOf(desk.Ask(std::move(pull))), ElementsAre("A0", "A2"));
+  EXPECT_EQ(desk.client.CodeOf(desk.broker, CommitRequest("G", "T", 0, 3)), ResponseCode::kSuccess);
+  EXPECT_EQ(desk.Offset(), 1);
+}
+
 // MEMBERS-15, MEMBERS-16.
 SIM_TEST(PoppingMembers, DoNotWaitForeverForAMemberThatNeverPops) {
   Rollout desk(ctx, sim, {{"maxWaitForMemberMillis", "20000"}});

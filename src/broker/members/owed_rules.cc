@@ -14,6 +14,16 @@ bool ConsumesInOrder(Metadata& metadata, std::string_view group) {
          metadata.queue_locks().AnyHeld(group);
 }
 
+bool DiffersFromKnownFilter(const GroupFilters* group, std::string_view topic,
+                            std::string_view type, std::string_view expression) {
+  const TopicFilters* of_topic = group == nullptr ? nullptr : group->Find(topic);
+  if (of_topic == nullptr || group->broadcasts || !of_topic->is_shared) return false;
+  const auto& [key, known] = *of_topic->filters.begin();
+  // Java's pull consumer names "*" with the version 0, whatever it pulls with.
+  if (known.subscription.sub_version == 0) return false;
+  return expression != known.subscription.sub_string && FilterKey::Of(type, expression) != key;
+}
+
 void ReportUnselected(DroppedMessages& dropped, std::string_view group, std::string_view topic,
                       std::string_view properties) {
   RMQ_REACHED("broker: no member selects an owed message any more");

@@ -78,7 +78,11 @@ void PopPicker::UpdateChoice(Picking& picking) {
   MemberFilters& filters = metadata_.clients().filters();
   const GroupFilters* group = filters.FindDiffering(pop.consumer_group);
   picking.choice.reset();
-  if (group == nullptr || group->broadcasts || !group->DiffersIn(pop.topic)) return;
+  if (group == nullptr || group->broadcasts || !group->DiffersIn(pop.topic)) {
+    if (picking.selector.tag_count() == 0 && !picking.selector.looks_at_properties()) return;
+    group = filters.Find(pop.consumer_group);
+    if (!DiffersFromKnownFilter(group, pop.topic, pop.exp_type, pop.exp)) return;
+  }
   if (metadata_.groups().FindLite(pop.consumer_group).has_value()) return;
   filters.NotePop(pop.consumer_group, pop.topic, FilterKey::Of(pop.exp_type, pop.exp));
   picking.filters_version = group->version;
