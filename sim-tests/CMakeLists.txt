@@ -8,6 +8,7 @@ add_library(rmq_harness STATIC
   harness/checkers/oracle_excuses.cc harness/checkers/oracle_quiet.cc harness/checkers/oracle_waiting.cc
   harness/checkers/promptness.cc harness/checkers/queue_reader.cc harness/checkers/replica_comparison.cc
   harness/checkers/replication_port.cc harness/checkers/same_message.cc
+  harness/checkers/filter_history.cc harness/checkers/parsed_filter.cc
   harness/cluster/broker_group.cc harness/cluster/broker_view.cc harness/cluster/cluster.cc
   harness/cluster/cluster_disks.cc harness/cluster/controller_fleet.cc harness/cluster/dialect.cc
   harness/cluster/filter_fleet.cc harness/cluster/fleet.cc harness/cluster/group_shape.cc
@@ -25,7 +26,7 @@ add_library(rmq_harness STATIC
   harness/model/offset_rule.cc harness/model/proxied_acks.cc harness/model/read_rule.cc
   harness/model/registers.cc harness/model/removal_rule.cc harness/model/send_rule.cc
   harness/model/sent_messages.cc harness/model/status_rule.cc harness/model/subscriptions.cc
-  harness/model/waiting_rule.cc
+  harness/model/waiting_rule.cc harness/model/member_rule.cc
   harness/workloads/admin_access.cc harness/workloads/admin_changes.cc
   harness/workloads/admin_monitoring.cc harness/workloads/admin_reads.cc harness/workloads/administration.cc
   harness/workloads/administrator.cc harness/workloads/caller.cc harness/workloads/consumers.cc
@@ -152,7 +153,7 @@ rmq_program(NAME judge_history SRCS judge_history.cc history.cc DEPS rmq::apps r
 rmq_test(NAME availability_rule_test SRCS model/availability_rule_test.cc DEPS rmq::harness)
 rmq_test(NAME history_test SRCS history_test.cc history.cc DEPS rmq::harness)
 rmq_test(NAME oracle_test SRCS lease_rule_test.cc message_names_test.cc oracle_test.cc same_message_test.cc
-  removal_rule_test.cc model/admin_rules_test.cc DEPS rmq::harness)
+  removal_rule_test.cc model/admin_rules_test.cc model/member_rule_test.cc DEPS rmq::harness)
 
 # The museum: bugs of Apache RocketMQ that must not come to life here, each with its moment.
 rmq_test(NAME scenarios_test SRCS scenarios/clock_test.cc scenarios/config_test.cc

@@ -130,6 +130,7 @@ int Growth::Run(Context& ctx) {
     (void)timed.SleepUntil(kNever);
     workload_.Heal();
   });
+  executor.Spawn(storm, "rollout", [this](Context& own) { workload_.RestartMembers(own); });
   for (const uint64_t stream : {0, 1}) {
     executor.Spawn(storm, "faults", [this, stream](Context& own) {
       Context timed = own.WithTimeout(kGrowthStorm);

@@ -88,6 +88,7 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
   }
   if (caller_.has_value()) caller_->Start();
   ctx.executor().Spawn(storm, "proxies", [this](Context& own) { workload_.DisturbProxies(own); });
+  ctx.executor().Spawn(storm, "rollout", [this](Context& own) { workload_.RestartMembers(own); });
   faults.Run(ctx);
   storm.Close(ctx);
 }

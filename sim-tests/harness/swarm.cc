@@ -145,8 +145,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
     phases.AddAdministration();
   }
-  const auto has_sql = [](const GroupPlan& group) { return !group.conditions.empty(); };
-  if (std::ranges::any_of(workload.plan().groups, has_sql) &&
+  if (std::ranges::any_of(workload.plan().groups, &GroupPlan::uses_sql) &&
       draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {
     const int cache = Pick(draws, "knob: filter cache", {1 << 24, 20'000});
     phases.AddFilterServers({{"filterServerCacheSize", fmt::to_string(cache)}});

@@ -90,6 +90,34 @@ constexpr auto kExcuses = std::to_array<Excuse>({
      }},
     {"the retry went with a part of the log", Of(kDelivered), 1,
      [](const Oracle&, const Subject& subject) { return subject.retry_is_gone; }},
+    // ORACLE-123. These five cover only messages that the members of the group differ about.
+    {"it was dropped when no member selected it", Of(kDelivered), 15,
+     [](const Oracle& oracle, const Subject& subject) {
+       return oracle.filters().MayBeReportedAsDropped(subject) &&
+              oracle.filters().MayHaveBeenUnselected(subject, oracle.Now().at);
+     }},
+    {"it was read while no member selected it", Of(kDelivered, kInOrder), 44,
+     [](const Oracle& oracle, const Subject& subject) {
+       const auto* const pass = oracle.filters().PassOf(subject);
+       return oracle.filters().MayHaveBeenUnselected(
+           subject, pass == nullptr ? oracle.Now().at : pass->answered);
+     }},
+    {"a Filter Server still served the former filter", Of(kDelivered, kInOrder), 10,
+     [](const Oracle& oracle, const Subject& subject) {
+       return oracle.filters().MayBeSkippedByFilterServer(subject);
+     }},
+    {"the record of an owed message may be lost", Of(kDelivered), 2,
+     [](const Oracle& oracle, const Subject& subject) {
+       const auto* const pass = oracle.filters().PassOf(subject);
+       return (pass != nullptr && oracle.WasCutSince(subject.broker, pass->cuts_before)) ||
+              (oracle.filters().Follows(subject.group, subject.record) &&
+               oracle.IsMetadataDamaged(subject.broker, subject.group));
+     }},
+    {"there were too many dead letters to log each", Of(kDelivered, kInOrder, kAllAttempts), 2,
+     [](const Oracle& oracle, const Subject& subject) {
+       return oracle.filters().MayBeUnnamed(subject, "dead_lettered") &&
+              oracle.filters().MayBecomeDeadLetter(subject);
+     }},
     {"a power cut may have taken the record of a lease", Of(kLeaseKept), 3,
      [](const Oracle& oracle, const Subject& subject) {
        return oracle.WasCutSince(subject.broker, subject.began.cuts);

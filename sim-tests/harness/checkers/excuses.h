@@ -32,12 +32,19 @@ enum class Promise : uint8_t {
   kPrompt,       // A request gets its response soon.
   kRemembered,   // A broker knows a send again within its topic's dedup.window.
   kAsCommitted,  // A consumer offset is one that a client has committed.
+  kAllAttempts,  // A message becomes a dead letter only after its last attempt.
 };
 
 // A point of a run.
 struct Moment {
   Tick at;
   int cuts = 0;  // how many power cuts and failovers may have cut a log until then
+};
+
+// From the begin of a request to its answer.
+struct Interval {
+  Tick from;
+  Tick until;
 };
 
 // What a promise was about. A field that is left empty gives no excuse.
@@ -57,9 +64,10 @@ struct Subject {
   int64_t log_offset = -1;                 // of the record
   bool is_acknowledged = false;            // False: it may have been read before it was replicated.
   // What the Oracle knows of a message that it follows.
-  Tick last_read;              // It was still in its queue then.
-  bool is_behind_cut = false;  // It lay behind the part of the log that a cut has kept.
-  bool retry_is_gone = false;  // The copy that would bring it to `group` again is not in a log.
+  Tick last_read;                // It was still in its queue then.
+  bool is_behind_cut = false;    // It lay behind the part of the log that a cut has kept.
+  bool was_handed_back = false;  // A listener of `group` has failed with it.
+  bool retry_is_gone = false;    // The copy that would bring it to `group` again is not in a log.
 
   // Of elections, refusals and waits. Faults count from `began` on.
   std::string caller;    // a machine whose faults count, too

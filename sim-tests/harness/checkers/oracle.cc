@@ -80,13 +80,18 @@ Subject Oracle::SubjectOf(Number message, const MessageQueue& queue) const {
           .is_behind_cut = !send.promised};
 }
 
-bool Oracle::IsExcused(Promise promise, const std::string& group, Number message,
-                       const MessageQueue& queue) {
+Subject Oracle::SubjectOf(Number message, const MessageQueue& queue, const std::string& group) {
   Subject subject = SubjectOf(message, queue);
   subject.group = group;
   subject.last_read = sends_[message].last_read;
+  subject.was_handed_back = IsSet(groups_[group].handed_back, message);
   subject.retry_is_gone = IsSet(groups_[group].retry_is_gone, message);
-  return Excuses(promise, subject);
+  return subject;
+}
+
+bool Oracle::IsExcused(Promise promise, const std::string& group, Number message,
+                       const MessageQueue& queue) {
+  return Excuses(promise, SubjectOf(message, queue, group));
 }
 
 void Oracle::SendFailed(const MessageId& id) {
@@ -180,6 +185,25 @@ void Oracle::GivenUp(const std::string& group, const MessageId& id) {
   Group& own = groups_[group];
   Set(own.given_up, number);
   if (!IsSet(own.got, number)) own.open_retries[number] = {DeadLetterName(id, group), kGivenUp};
+}
+
+bool Oracle::DroppedAsUnselected(const std::string& broker_name, const std::string& group,
+                                 const MessageId& id) {
+  const std::optional<Number> number = names_.Find(id);
+  if (!number.has_value()) return false;
+  filters_.Edit(broker_name, group).dropped.insert(id);
+  const MessageQueue home{.topic = sends_[*number].topic, .broker_name = broker_name};
+  return IsSet(groups_[group].may_be_gone, *number) ||
+         filters_.MayHaveBeenUnselected(SubjectOf(*number, home, group), Now().at);
+}
+
+// Any other dead letter needs a listener that has given it up, or it is missing in the end.
+void Oracle::DeadLettered(const std::string& broker_name, const std::string& group,
+                          const MessageId& id) {
+  const std::optional<Number> number = names_.Find(id);
+  if (!number.has_value()) return;
+  const MessageQueue home{.topic = sends_[*number].topic, .broker_name = broker_name};
+  if (filters_.MayBecomeDeadLetter(SubjectOf(*number, home, group))) GivenUp(group, id);
 }
 
 void Oracle::Read(const MessageId& id, const MessageQueue& queue, int64_t queue_offset) {

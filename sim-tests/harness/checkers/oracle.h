@@ -19,6 +19,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "harness/checkers/excuses.h"
+#include "harness/checkers/filter_history.h"
 #include "harness/checkers/message_contents.h"
 #include "harness/checkers/message_names.h"
 #include "harness/checkers/record_names.h"
@@ -32,12 +33,6 @@ using MessageId = std::string;
 struct Violation {
   std::string checker;  // "I2"
   std::string text;
-};
-
-// From the begin of a request to its answer.
-struct Interval {
-  Tick from;
-  Tick until;
 };
 
 class Cluster;
@@ -71,7 +66,8 @@ class Oracle {
   void HandlingBegan(const MessageId& id, Tick now, nanoseconds doubt = {});
   // `group` has subscribed to something else, and must not get it.
   void NotFor(const std::string& group, const MessageId& id);
-  // Not all subscriptions that `group` has in the course of the run want it.
+  // Not all filters that `group` has in the course of the run select it, and the brokers do not
+  // look after that for this kind of group. See FilterHistory::Follow for the other kinds.
   void MayMiss(const std::string& group, const MessageId& id);
   // A consumer of `group` got a message. `orderly`: the listener is promised the queue's order.
   void Delivered(const std::string& group, bool orderly, const MessageId& id,
@@ -90,6 +86,15 @@ class Oracle {
 
   // A broker has shown the smallest offset of a queue. ORACLE-97.
   void QueueShowsMinimum(const MessageQueue& queue, int64_t min);
+
+  // --- consumer groups whose members differ ---
+  FilterHistory& filters() { return filters_; }
+  [[nodiscard]] const FilterHistory& filters() const { return filters_; }
+  // A broker has logged that no member selects it any more. False: one does (ORACLE-124).
+  [[nodiscard]] bool DroppedAsUnselected(const std::string& broker_name, const std::string& group,
+                                         const MessageId& id);
+  // A broker has logged that it has become a dead letter.
+  void DeadLettered(const std::string& broker_name, const std::string& group, const MessageId& id);
 
   // --- what makes messages go ---
   TopicHistory& topics() { return topics_; }
@@ -345,6 +350,8 @@ class Oracle {
   void CheckHandled(const std::string& group, const MessageQueue& queue, int64_t from, int64_t to);
   // The promise about a message in that queue, as it stands now.
   [[nodiscard]] Subject SubjectOf(Number message, const MessageQueue& queue) const;
+  [[nodiscard]] Subject SubjectOf(Number message, const MessageQueue& queue,
+                                  const std::string& group);
   // Whether the group has not got the message yet, and has to.
   bool IsOwed(const std::string& group, Number message);
   bool IsExcused(Promise promise, const std::string& group, Number message,
@@ -356,6 +363,7 @@ class Oracle {
   MessageContents messages_;
   MessageNames names_;
   TopicHistory topics_;
+  FilterHistory filters_;
   std::vector<Send> sends_;  // by number
   std::map<MessageQueue, Queue> queues_;
   QueueEntry* last_queue_ = nullptr;  // that was asked for: mostly the next one too

@@ -197,7 +197,7 @@ std::string Oracle::DeadLetterFault(const RecordNames& names) {
     for (const auto& [number, retry] : own.open_retries) {
       const Send& send = sends_[number];
       if (retry.times != kGivenUp || send.queue == nullptr || send.lost ||
-          names.contains(retry.name))
+          IsSet(own.not_for, number) || names.contains(retry.name))
         continue;
       if (IsExcused(Promise::kDelivered, group, number,
                     {.topic = send.topic, .broker_name = send.queue->first.broker_name}))
@@ -208,6 +208,10 @@ std::string Oracle::DeadLetterFault(const RecordNames& names) {
     for (Number i = 0; i < own.handed_back.size(); ++i) {
       if (!own.handed_back[i] || IsSet(own.given_up, i) || sends_[i].damaged) continue;
       if (!names.contains(DeadLetterName(names_[i], group))) continue;
+      if (const QueueEntry* queue = sends_[i].queue; queue != nullptr) {
+        const MessageQueue home{.topic = sends_[i].topic, .broker_name = queue->first.broker_name};
+        if (IsExcused(Promise::kAllAttempts, group, i, home)) continue;
+      }
       return fmt::format("'{}' is a dead letter of group {} before its last try", names_[i], group);
     }
   }

@@ -4,7 +4,9 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "harness/cluster/cluster.h"
@@ -43,6 +45,18 @@ class KnownRecords {
 
   [[nodiscard]] const Places& InLog(int broker) const { return logs_[static_cast<size_t>(broker)]; }
   const Places& InQueue(const MessageQueue& queue) { return queues_[queue]; }
+  // A client has asked to commit this offset.
+  void AddCommit(const std::string& group, const MessageQueue& queue, int64_t offset) {
+    commits_[{group, queue}].insert(offset);
+  }
+  const std::set<int64_t>& Commits(const std::string& group, const MessageQueue& queue) {
+    return commits_[{group, queue}];
+  }
+  // Whether a commit of the group has gone past this offset.
+  bool IsBeforeCommit(const std::string& group, const MessageQueue& queue, int64_t offset) {
+    const std::set<int64_t>& commits = Commits(group, queue);
+    return !commits.empty() && offset < *commits.rbegin();
+  }
   // The moment since which the log that answers `call` has been the master's.
   [[nodiscard]] Moment AsOf(const Exchange& call) const;
 
@@ -66,6 +80,7 @@ class KnownRecords {
   std::vector<Places> logs_;  // by broker
   std::map<MessageQueue, Places> queues_;
   std::map<MessageQueue, Start> starts_;
+  std::map<std::pair<std::string, MessageQueue>, std::set<int64_t>> commits_;
 };
 
 }  // namespace rmq::simtest

@@ -27,9 +27,10 @@ void OffsetRule::Requested(const Exchange& call) {
     case kLitePullMessage:
       if ((NumberField(request, "sysFlag") & wire::kPullCommitsFlag) == 0) return;
       [[fallthrough]];
-    case kUpdateConsumerOffset:
-      committed_[GroupAndQueueOf(call)].insert(NumberField(request, "commitOffset"));
-      return;
+    case kUpdateConsumerOffset: {
+      const auto [group, queue] = GroupAndQueueOf(call);
+      return records_.AddCommit(group, queue, NumberField(request, "commitOffset"));
+    }
     case kPopMessage:  // It also reads the group's retry topics (POP-20).
       moved_by_broker_.emplace(TextField(request, "consumerGroup"), "");
       return;
@@ -50,15 +51,30 @@ void OffsetRule::Requested(const Exchange& call) {
   }
 }
 
+// MEMBERS-6: a commit stops at the first owed message.
+bool OffsetRule::MayBeHeldBack(const std::string& group, const MessageQueue& queue,
+                               int64_t offset) {
+  const Oracle& oracle = cluster_.oracle();
+  if (!oracle.filters().HasDiffered(group, queue.topic) ||
+      !records_.IsBeforeCommit(group, queue, offset)) {
+    return false;
+  }
+  // After a cut or a deletion the known record may be a former one at that offset.
+  const KnownRecords::Places& places = records_.InQueue(queue);
+  const auto known = places.find(offset);
+  return known == places.end() || oracle.WasDeleted(queue.broker_name, queue.topic) ||
+         oracle.WasCutSince(queue.broker_name, known->second.subject.began.cuts) ||
+         oracle.filters().MayBeOwed(group, queue.topic, known->second.properties);
+}
+
 void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& response) {
   if (call.node < 0 || call.code() != wire::RequestCode::kQueryConsumerOffset ||
       response.response_code() != wire::ResponseCode::kSuccess) {
     return;
   }
-  const auto key = GroupAndQueueOf(call);
-  const auto& [group, queue] = key;
+  const auto [group, queue] = GroupAndQueueOf(call);
   const int64_t offset = NumberField(response, "offset");
-  const std::set<int64_t>& committed = committed_[key];
+  const std::set<int64_t>& committed = records_.Commits(group, queue);
   // A group without an offset may be sent to the queue's first message (POP-26). The deletion of
   // a topic takes its offsets along, and a purge moves its first message.
   const bool may_be_start = TextField(call.request, "setZeroIfNotFound") != "false" &&
@@ -67,7 +83,7 @@ void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& res
                              cluster_.oracle().WasPurged(queue.broker_name, queue.topic));
   if (committed.contains(offset) || may_be_start || wire::IsLmq(queue.topic) ||
       wire::IsSystemGroup(group) || moved_by_broker_.contains({group, queue.topic}) ||
-      moved_by_broker_.contains({group, ""})) {
+      moved_by_broker_.contains({group, ""}) || MayBeHeldBack(group, queue, offset)) {
     return;
   }
   Oracle& oracle = cluster_.oracle();

@@ -2,25 +2,27 @@
 // a client has committed. BROKER-16, BROKER-20, BROKER-21.
 #pragma once
 
-#include <map>
 #include <set>
 #include <string>
 
 #include "harness/cluster/cluster.h"
+#include "harness/model/known_records.h"
 #include "harness/model/rule.h"
 
 namespace rmq::simtest {
 
 class OffsetRule final : public Rule {
  public:
-  explicit OffsetRule(Cluster& cluster) : cluster_(cluster) {}
+  OffsetRule(Cluster& cluster, KnownRecords& records) : cluster_(cluster), records_(records) {}
 
   void Requested(const Exchange& call) override;
   void Answered(const Exchange& call, const wire::RemotingCommand& response) override;
 
  private:
+  bool MayBeHeldBack(const std::string& group, const MessageQueue& queue, int64_t offset);
+
   Cluster& cluster_;
-  std::map<std::pair<std::string, MessageQueue>, std::set<int64_t>> committed_;  // by group
+  KnownRecords& records_;
   // By group and topic; an empty topic stands for all. The broker works out their offsets, because
   // of a pop, a reset or a clone.
   std::set<std::pair<std::string, std::string>> moved_by_broker_;

@@ -58,6 +58,7 @@ bool FitsCode(const wire::RemotingCommand& response, int64_t from, int64_t next,
     case wire::ResponseCode::kPullNotFound:
       return next == from && (from >= max || status == "OFFSET_FOUND_NULL");
     default:
+      if (status == "OWED_MESSAGE") return min <= next && next < from;  // MEMBERS-9
       if (status == "OFFSET_RESET" || status.contains("lost")) return true;
       return next != from && next == std::clamp(from, min, max);
   }
@@ -134,6 +135,7 @@ void ReadRule::CheckPull(const Exchange& call, const wire::RemotingCommand& resp
                          Records records) {
   if (!response.ext_fields.Find("nextBeginOffset").has_value()) return;  // It is refused.
   Pull pull{.call = call,
+            .group = TextField(call.request, "consumerGroup"),
             .queue = {TextField(call.request, "topic"), call.broker_name(),
                       static_cast<int32_t>(NumberField(call.request, "queueId"))},
             .from = NumberField(call.request, "queueOffset"),
@@ -147,6 +149,10 @@ void ReadRule::CheckPull(const Exchange& call, const wire::RemotingCommand& resp
     return Report("I5", call,
                   fmt::format("code {} ({}) and the next offset {} in a queue from {} to {}",
                               response.code, response.remark, pull.next, pull.min, pull.max));
+  }
+  if (response.remark == "OWED_MESSAGE" &&
+      !cluster_.oracle().filters().HasDiffered(pull.group, pull.queue.topic)) {
+    return Report("I5", call, "sent back to an owed message, though its members are alike");
   }
   // A replica that has not asked the store sends no remark (HA-83, HA-84).
   if (response.remark.empty()) return;
@@ -228,13 +234,34 @@ void ReadRule::CheckAgainstKnownQueue(const Pull& pull, Records records) {
       records = records.subspan(1);
     }
     if (!records.empty() && records.front().queue_offset.value == offset) continue;
-    if (!filters.AllSelect(record.properties) ||
-        is_excused(record, /*may_be_older=*/offset < first))
+    if (!filters.AllSelect(record.properties)) {
+      NotePass(pull, record);
+      continue;
+    }
+    if (MaySkip(pull, offset, record) || is_excused(record, /*may_be_older=*/offset < first))
       continue;
     return Report(
         "I6", pull.call,
         fmt::format("the next offset {}, and not {} at {}", pull.next, record.label, offset));
   }
+}
+
+// ORACLE-122.
+void ReadRule::NotePass(const Pull& pull, const KnownRecord& record) {
+  FilterHistory& history = cluster_.oracle().filters();
+  if (!history.Follows(pull.group, record.subject.record)) return;
+  history.Edit(pull.queue.broker_name, pull.group).passes[record.subject.record] = {
+      .cuts_before = pull.call.began.cuts, .answered = cluster_.sim().Now()};
+}
+
+// Where members differ, a pull leaves out what was committed behind an owed message (MEMBERS-7),
+// and the retries that are for other members (MEMBERS-11).
+bool ReadRule::MaySkip(const Pull& pull, int64_t offset, const KnownRecord& record) {
+  const FilterHistory& history = cluster_.oracle().filters();
+  const std::string& topic = pull.queue.topic;
+  return history.HasDiffered(pull.group, topic) &&
+         (records_.IsBeforeCommit(pull.group, pull.queue, offset) ||
+          (wire::IsRetryTopic(topic) && history.MayBeOwed(pull.group, topic, record.properties)));
 }
 
 // BROKER-15. A pull that misses its message still gets it when its time is over. No fault explains

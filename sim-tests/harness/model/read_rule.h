@@ -26,6 +26,7 @@ class ReadRule final : public Rule {
   // A pull with its response.
   struct Pull {
     const Exchange& call;
+    std::string group;
     MessageQueue queue;
     int64_t from = 0;
     int64_t next = 0;
@@ -43,6 +44,8 @@ class ReadRule final : public Rule {
   void CheckPull(const Exchange& call, const wire::RemotingCommand& response, Records records);
   void CheckPulledRecords(const Pull& pull, Records records);
   void CheckAgainstKnownQueue(const Pull& pull, Records records);
+  void NotePass(const Pull& pull, const KnownRecord& record);
+  bool MaySkip(const Pull& pull, int64_t offset, const KnownRecord& record);
   void CheckWasWoken(const Pull& pull, const wire::StoredMessage& first);
   void CheckPop(const Exchange& call, Records records);
   void CheckQuery(const Exchange& call, Records records);

@@ -2,11 +2,10 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "filter/message_selector.h"
+#include "harness/checkers/parsed_filter.h"
 #include "harness/model/rule.h"
 
 namespace rmq::simtest {
@@ -15,17 +14,15 @@ namespace rmq::simtest {
 class PossibleFilters {
  public:
   // Null is left out.
-  void Add(const filter::MessageSelector* selector) {
-    if (selector != nullptr) selectors_.push_back(selector);
+  void Add(const ParsedFilter* filter) {
+    if (filter != nullptr) filters_.push_back(filter);
   }
   // Both are false if no filter is known.
   [[nodiscard]] bool AllSelect(std::string_view properties) const;
   [[nodiscard]] bool AllReject(std::string_view properties) const;
 
  private:
-  [[nodiscard]] size_t CountSelecting(std::string_view properties) const;
-
-  std::vector<const filter::MessageSelector*> selectors_;
+  std::vector<const ParsedFilter*> filters_;
 };
 
 class Subscriptions {
@@ -35,10 +32,7 @@ class Subscriptions {
   PossibleFilters OfPop(const wire::RemotingCommand& pop);
 
  private:
-  // Null: no broker takes it.
-  const filter::MessageSelector* Parse(const std::string& type, const std::string& text);
-
-  std::map<std::pair<std::string, std::string>, std::optional<filter::MessageSelector>> parsed_;
+  ParsedFilters parsed_;
   // By group and topic: each filter that a heartbeat has named, and its highest version.
   std::map<std::pair<std::string, std::string>,
            std::map<std::pair<std::string, std::string>, int64_t>>

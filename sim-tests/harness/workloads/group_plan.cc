@@ -10,20 +10,67 @@
 
 namespace rmq::simtest {
 
+namespace {
+
+// SWARM-95.
+void DrawFilters(sim::Draws& draws, uint64_t number, GroupPlan& group) {
+  const bool may_filter = group.kind != GroupKind::kAssigned && group.kind != GroupKind::kLite;
+  const size_t sql_filters = Pick(draws, "group: conditions", number, {0, 0, 0, 1, 2});
+  group.uses_sql = may_filter && sql_filters > 0;
+  group.filters.resize(group.uses_sql ? sql_filters : 0);
+  for (Condition& filter : group.filters) {
+    filter = kSqlFilters.at(draws.Draw("group: condition", number, kSqlFilters.size()));
+  }
+  const bool wants_tag = draws.Chance("group: wants a tag", number, 1, 3) && may_filter;
+  if (!group.uses_sql) group.filters = {kTagFilters.at(wants_tag ? 1 : 0)};
+  if (!group.has_known_filters()) return;
+
+  const uint64_t change = draws.Draw("group: second release", number, 8);
+  if (change >= 6 && !group.uses_sql) {
+    const uint64_t old = draws.Draw("group: old tags", number, kTagFilters.size());
+    const uint64_t step = 1 + draws.Draw("group: new tags", number, kTagFilters.size() - 1);
+    group.filters = {kTagFilters.at(old), kTagFilters.at((old + step) % kTagFilters.size())};
+  }
+  group.adds_topic = draws.Chance("group: adds a topic", number, 1, 10) && group.topics.size() > 1;
+  if (group.adds_topic && !group.has_releases()) group.filters.push_back(group.filters.front());
+  if (!group.has_releases()) return;
+  using enum Rollout;
+  group.rollout =
+      Pick(draws, "group: rollout", number, {kBackAndForth, kInPlace, kByRestart, kStalled});
+  if (group.rollout != kBackAndForth) group.members = 2;
+  // POP-19: a message that was popped before waits for a filter that selects it.
+  group.ends_narrow = draws.Chance("group: ends narrow", number, 1, 3) && !group.pops();
+}
+
+std::string ReleasesOf(const GroupPlan& group) {
+  if (!group.has_releases()) return {};
+  constexpr auto kRolloutNames =
+      std::to_array({"back and forth", "in place", "by restarts", "only one of them"});
+  return fmt::format(", from \"{}\" to \"{}\"{}, {}{}", group.filters.front().text,
+                     group.filters.back().text, group.adds_topic ? " and the last topic" : "",
+                     kRolloutNames.at(std::to_underlying(group.rollout)),
+                     group.ends_narrow ? "" : ", then to both filters");
+}
+
+}  // namespace
+
+bool Selects(const Condition& filter, std::string_view tag, const wire::Properties& properties) {
+  std::optional<int> price;
+  if (const auto text = properties.Find("price")) price = std::stoi(std::string(*text));
+  return filter.holds(price, tag);
+}
+
 // ORACLE-28, ORACLE-37.
 GroupPlan::Wish GroupPlan::WishFor(const client::Message& message) const {
-  const bool is_tagged = message.tags == kTag;
-  if (std::ranges::count(topics, message.topic) == 0 || (wants_tag && !is_tagged)) {
-    return Wish::kUnwanted;
-  }
+  if (std::ranges::count(topics, message.topic) == 0) return Wish::kUnwanted;
   if (reads_light_queues && !message.properties.Find(wire::kPropertyInnerMultiDispatch)) {
     return Wish::kUnwanted;
   }
-  std::optional<int> price;
-  if (const auto text = message.properties.Find("price")) price = std::stoi(std::string(*text));
-  const auto holds = [&](const Condition& condition) { return condition.holds(price, is_tagged); };
-  if (std::ranges::all_of(conditions, holds)) return Wish::kWanted;
-  return std::ranges::any_of(conditions, holds) ? Wish::kDependsOnTime : Wish::kUnwanted;
+  const auto selects = [&](const Condition& filter) {
+    return Selects(filter, message.tags, message.properties);
+  };
+  if (std::ranges::all_of(filters, selects)) return Wish::kWanted;
+  return std::ranges::any_of(filters, selects) ? Wish::kDependsOnTime : Wish::kUnwanted;
 }
 
 std::string GroupPlan::AudienceOf(int member) const {
@@ -45,11 +92,12 @@ wire::SubscriptionGroupConfig GroupPlan::Config() const {
 std::string GroupPlan::ToString() const {
   constexpr auto kKindNames = std::to_array(
       {"push", "broadcasting", "polling", "assigned", "pull", "simple", "POP", "lite"});
-  return fmt::format("group {} reads {}{} with {} {} members{}{}{}", name,
+  return fmt::format("group {} reads {}{} with {} {} members{}{}{}{}", name,
                      reads_light_queues ? "the light queues of " : "", fmt::join(topics, " "),
                      members, kKindNames.at(std::to_underlying(kind)), uses_grpc ? ", by gRPC" : "",
                      is_ordered ? ", in order" : "",
-                     max_reconsume < 0 ? "" : fmt::format(", {} attempts", max_reconsume + 1));
+                     max_reconsume < 0 ? "" : fmt::format(", {} attempts", max_reconsume + 1),
+                     ReleasesOf(*this));
 }
 
 GroupPlan DrawGroup(sim::Draws& draws, uint64_t number, const GroupChoices& choices) {
@@ -89,15 +137,7 @@ GroupPlan DrawGroup(sim::Draws& draws, uint64_t number, const GroupChoices& choi
   group.is_ordered = (draws.Chance("group: ordered", number, 1, 3) || group.kind == kLite) &&
                      group.kind != kBroadcasting;
   group.members = Pick(draws, "group: members", number, {1, 2});
-
-  const bool may_filter = group.kind != kAssigned && group.kind != kLite;
-  const size_t conditions = Pick(draws, "group: conditions", number, {0, 0, 0, 1, 2});
-  group.conditions.resize(may_filter ? conditions : 0);
-  for (Condition& condition : group.conditions) {
-    condition = kConditions.at(draws.Draw("group: condition", number, kConditions.size()));
-  }
-  group.wants_tag =
-      draws.Chance("group: wants a tag", number, 1, 3) && may_filter && conditions == 0;
+  DrawFilters(draws, number, group);
   group.handling = milliseconds(Pick(draws, "group: handling", number, {0, 2, 20, 300}));
   group.failing_one_in = Pick(draws, "group: failing listeners", number, {0, 50, 5});
   group.max_reconsume = Pick(draws, "group: tries", number, {-1, -1, 1, 2});

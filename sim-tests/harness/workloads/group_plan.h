@@ -15,7 +15,6 @@
 namespace rmq::simtest {
 
 inline constexpr uint64_t kMostConsumerGroups = 4;
-inline constexpr const char* kTag = "tag";
 
 enum class GroupKind : uint8_t {
   kPush,
@@ -29,6 +28,15 @@ enum class GroupKind : uint8_t {
   kLite,    // The same for the lite topics of its one topic.
 };
 
+// How the members of a consumer group go from one release of their program to the other in the
+// fault phase. SWARM-95.
+enum class Rollout : uint8_t {
+  kBackAndForth,  // Each changes every few seconds, without a restart.
+  kInPlace,       // Each changes once, without a restart.
+  kByRestart,     // Each start of a member has the other release.
+  kStalled,       // The first member has the old release, and the second one the new release.
+};
+
 struct GroupPlan {
   std::string name;
   GroupKind kind = GroupKind::kPush;
@@ -40,9 +48,13 @@ struct GroupPlan {
   bool has_wildcard = false;        // LITE-5
   int members = 2;
   std::vector<std::string> topics;  // that it subscribes to
-  bool wants_tag = false;           // It selects the messages with kTag.
-  // SQL filters instead. Its members go from one to the next.
-  std::vector<Condition> conditions;
+  // The filter of each release of its members' program. There are one or two.
+  std::vector<Condition> filters = {kTagFilters.front()};
+  bool uses_sql = false;  // Else they select by tags.
+  Rollout rollout = Rollout::kBackAndForth;
+  bool adds_topic = false;  // The first release does not subscribe to the last topic.
+  // When the faults are over, its members take the last filter. Else they take the union of both.
+  bool ends_narrow = false;
   nanoseconds handling{0};        // the mean time that a listener takes
   int failing_one_in = 0;         // of a listener's calls; 0: none
   int32_t max_reconsume = -1;     // then a message is a dead letter; -1: none becomes one
@@ -55,6 +67,13 @@ struct GroupPlan {
 
   enum class Wish : uint8_t { kWanted, kUnwanted, kDependsOnTime };
   [[nodiscard]] Wish WishFor(const client::Message& message) const;
+  [[nodiscard]] bool has_releases() const { return filters.size() > 1; }
+  // Whether the brokers know its members' filters, and keep messages for them (MEMBERS-1).
+  [[nodiscard]] bool has_known_filters() const {
+    return (kind == GroupKind::kPush || kind == GroupKind::kPolling || kind == GroupKind::kSimple ||
+            kind == GroupKind::kPop) &&
+           !reads_light_queues;
+  }
   [[nodiscard]] bool pops() const { return kind >= GroupKind::kSimple; }
   // Whether the brokers keep its offsets in the queues of its topics, and these pass only messages
   // that its members have seen. A broker counts a pop whose response is lost as an attempt.
@@ -67,6 +86,8 @@ struct GroupPlan {
   [[nodiscard]] std::string AudienceOf(int member) const;
   [[nodiscard]] std::string ToString() const;
 };
+
+bool Selects(const Condition& filter, std::string_view tag, const wire::Properties& properties);
 
 // What limits the draw.
 struct GroupChoices {

@@ -26,15 +26,14 @@ class GrpcChannel final : public PopChannel {
 
   Result<std::vector<Popped>> Pop(Context& ctx, int broker,
                                   wire::PopMessageRequestHeader pop) override {
-    const bool is_sql = !group_.conditions.empty();
     proxy::ReceiveOptions options{.group = group_.name,
                                   .topic = pop.topic,
                                   .broker = Cluster::BrokerName(broker),
                                   .queue_id = pop.queue_id,
                                   .count = pop.max_msg_nums,
                                   .poll = milliseconds(pop.poll_time),
-                                  .filter = is_sql ? member_.condition() : member_.tags(),
-                                  .sql = is_sql,
+                                  .filter = member_.filter(),
+                                  .sql = group_.uses_sql,
                                   .attempt_id = pop.attempt_id};
     if (!is_push_consumer_) options.invisible = milliseconds(pop.invisible_time);
     if (member_.Draw("pop: asks for its assignment", 16) == 15 && is_push_consumer_) {

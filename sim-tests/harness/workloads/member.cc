@@ -1,6 +1,9 @@
 #include "harness/workloads/member.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 
 #include "harness/checkers/same_message.h"
 #include "harness/cluster/loot.h"
@@ -28,30 +31,72 @@ std::vector<std::string> NamesToRead(const GroupPlan& group, const TopicPlan& to
   return names;
 }
 
+Member::Member(Scene& its_scene, const Program& program, client::ClientInstance& instance)
+    : scene(its_scene), self(program), group(*program.group), client(instance) {
+  if (scene.is_healed) {
+    TakeRelease(LastRelease());
+  } else if (group.rollout == Rollout::kStalled) {
+    TakeRelease(self.number);
+  } else {
+    TakeRelease(group.rollout == Rollout::kByRestart ? (self.life - 1) % 2 : 0);
+  }
+}
+
 uint64_t Member::Draw(runtime::Site site, uint64_t below) {
   return scene.is_healed ? 0 : scene.cluster.sim().draws().Draw(site, self.draws, below);
 }
 
-std::string Member::condition() const {
-  const std::vector<Condition>& all = group.conditions;
-  if (all.empty()) return {};
-  // POP-19: a popped message waits for a filter that selects it.
-  if (all.size() > 1 && group.pops() && scene.is_healed) {
-    return fmt::format("({}) OR ({})", all.front().text, all.back().text);
+size_t Member::LastRelease() const {
+  const bool has_one = group.ends_narrow || group.filters.front().text == group.filters.back().text;
+  return group.filters.size() - (has_one ? 1 : 0);
+}
+
+void Member::TakeRelease(size_t release) {
+  release_ = release;
+  for (size_t i = 0; i < group.filters.size(); ++i) {
+    if (release == i || release == group.filters.size()) filters_held_.insert(i);
   }
-  return std::string(all[filter_changes_ % all.size()].text);
+}
+
+std::string Member::filter() const {
+  if (release_ < group.filters.size()) return std::string(group.filters[release_].text);
+  const std::string_view first = group.filters.front().text;
+  const std::string_view last = group.filters.back().text;
+  if (group.uses_sql) return fmt::format("({}) OR ({})", first, last);
+  if (first == "*" || last == "*") return "*";
+  // Brokers take filters with the same tags for the same one, and the model goes by their text.
+  if (first == kTag || last == kTag) return std::string(first == kTag ? last : first);
+  return fmt::format("{} || {}", kTag, fmt::join(kCollidingTags, " || "));
 }
 
 void Member::ChangeFilters(Context& ctx, const std::function<void(Context&)>& changed) {
   Context running = UntilStop(ctx);
-  while (!scene.is_healed) {
-    const nanoseconds pause = DrawPause(scene.cluster.sim().draws(), "condition: pause", self.draws,
-                                        kMeanTimeOfACondition);
-    if (!running.SleepFor(pause).has_value()) return;
-    if (!scene.is_healed) ++filter_changes_;
+  for (bool is_last = release_ == LastRelease() && scene.is_healed; !is_last;) {
+    const Tick until = ctx.Now() + DrawPause(scene.cluster.sim().draws(), "condition: pause",
+                                             self.draws, kMeanTimeOfACondition);
+    // Probes that only the last release selects have a deadline (ORACLE-39).
+    while (ctx.Now() < until && !(group.has_releases() && scene.is_healed)) {
+      const Tick next = group.has_releases() ? std::min(until, ctx.Now() + seconds(1)) : until;
+      if (!running.SleepUntil(next).has_value()) return;
+    }
+    is_last = scene.is_healed;
+    if (is_last) {
+      TakeRelease(LastRelease());
+    } else if (group.rollout == Rollout::kBackAndForth) {
+      TakeRelease((release_ + 1) % group.filters.size());
+    } else if (group.rollout == Rollout::kInPlace) {
+      TakeRelease(1);
+    }
     changed(running);
   }
   (void)running.SleepUntil(kNever);
+}
+
+// A member may still handle what it has read with its former filter.
+bool Member::HasSelected(const client::MessageExt& message) const {
+  return std::ranges::any_of(filters_held_, [&](size_t i) {
+    return Selects(group.filters[i], message.tags(), message.properties);
+  });
 }
 
 void Member::BeginHandling(const MessageId& id, const client::MessageExt& message,
@@ -89,6 +134,17 @@ bool Member::Handle(Context& ctx, const client::MessageExt& message, const Messa
   sim::Simulation& sim = scene.cluster.sim();
   const char* how = wire::IsRetryTopic(queue.topic) ? "retried" : "consumed";
   const MessageId id = CheckSameMessage(message, how, scene.oracle, protocol);
+  // ORACLE-28. Any member may get a retry (MEMBERS-11).
+  if (group.has_releases() && !wire::IsRetryTopic(queue.topic) && !HasSelected(message)) {
+    // Like Apache's clients, it acknowledges a popped message whose tag only has the right hash.
+    const bool may_collide = group.kind == GroupKind::kPop && !group.uses_sql &&
+                             std::ranges::count(kCollidingTags, message.tags()) > 0;
+    if (may_collide) return true;
+    if (!scene.oracle.Excuses(Promise::kUnchanged, {.record = id})) {
+      scene.oracle.Report("I6", fmt::format("{}-{} got '{}', which its own filter rejects",
+                                            group.name, self.number, id));
+    }
+  }
   BeginHandling(id, message, queue);
   const bool broadcasts = group.kind == GroupKind::kBroadcasting;
   // What a member reads again takes no time, so the messages of other brokers keep their deadline.
@@ -122,7 +178,11 @@ bool Member::Handle(Context& ctx, const client::MessageExt& message, const Messa
     return false;
   }
   // LeaseRule judges the order of pops.
-  const bool keeps_order = group.is_ordered && !group.pops() && !group.reads_light_queues;
+  // A broker that sees neither a lock nor the group's setting lets pulls pass owed messages.
+  const bool seems_concurrent =
+      group.has_releases() && !scene.plan.is_set_up && group.kind != GroupKind::kPush;
+  const bool keeps_order =
+      group.is_ordered && !group.pops() && !group.reads_light_queues && !seems_concurrent;
   scene.oracle.Delivered(self.audience(), keeps_order, id, queue, message.queue_offset.value);
   RMQ_LOG(client.runtime().log(), kDebug, "swarm", "{} handled from {} offset {}", id,
           ToString(queue), message.queue_offset.value);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "client/client_instance.h"
@@ -15,8 +16,7 @@ class Member {
   // The messages that the push consumers of an ordered group are handling, by queue.
   using InHand = std::map<MessageQueue, std::string>;
 
-  Member(Scene& its_scene, const Program& program, client::ClientInstance& instance)
-      : scene(its_scene), self(program), group(*program.group), client(instance) {}
+  Member(Scene& its_scene, const Program& program, client::ClientInstance& instance);
 
   // These return when the process is told to stop.
   void RunPushConsumer(Context& ctx, InHand& in_hand);
@@ -29,19 +29,27 @@ class Member {
   bool Handle(Context& ctx, const client::MessageExt& message, const MessageQueue& queue,
               const std::string& topic, ClientProtocol protocol = ClientProtocol::kRemoting);
 
-  // The present filter is this SQL filter, or the tags if that is empty.
-  [[nodiscard]] std::string condition() const;
-  [[nodiscard]] const char* tags() const { return group.wants_tag ? kTag : "*"; }
+  // The present filter, which is an SQL filter if the group uses those.
+  [[nodiscard]] std::string filter() const;
+  [[nodiscard]] bool Subscribes(const std::string& topic) const {
+    return !group.adds_topic || release() > 0 || topic != group.topics.back();
+  }
+  // An index of the group's filters, or their number for the union of them.
+  [[nodiscard]] size_t release() const { return release_; }
   template <typename Consumer>
   void Subscribe(Consumer& consumer) const {
     for (const std::string& topic : group.topics) {
-      (group.conditions.empty() ? consumer.Subscribe(topic, tags())
-                                : consumer.SubscribeWhere(topic, condition()))
+      if (!Subscribes(topic)) {
+        consumer.Unsubscribe(topic);
+        continue;
+      }
+      (group.uses_sql ? consumer.SubscribeWhere(topic, filter())
+                      : consumer.Subscribe(topic, filter()))
           .value();
     }
   }
-  // Until the process is told to stop, goes on to the next SQL filter now and then in the fault
-  // phase. It calls `changed` each time, and once more when that phase is over.
+  // Until the process is told to stop, calls `changed` now and then in the fault phase, and once
+  // more when that phase is over. Before a call it may go on to another release (SWARM-95).
   void ChangeFilters(Context& ctx, const std::function<void(Context&)>& changed);
 
   // A number below `below` in the fault phase, and 0 after it.
@@ -58,11 +66,15 @@ class Member {
  private:
   void BeginHandling(const MessageId& id, const client::MessageExt& message,
                      const MessageQueue& queue);
+  void TakeRelease(size_t release);
+  [[nodiscard]] size_t LastRelease() const;
+  [[nodiscard]] bool HasSelected(const client::MessageExt& message) const;
   bool HandleUntilDone(Context& ctx, const client::MessageExt& message);
   [[nodiscard]] std::vector<MessageQueue> OwnQueues() const;
   [[nodiscard]] client::PushConsumerOptions PushOptions() const;
 
-  size_t filter_changes_ = 0;
+  size_t release_ = 0;
+  std::set<size_t> filters_held_;  // in this life, as indexes of the group's
 };
 
 // What a member reads for a topic: the topic itself, or each of its light queues.

@@ -21,11 +21,14 @@ struct Plan {
   bool is_set_up = false;
   bool has_proxies = false;
   wire::HeaderType header_type = wire::HeaderType::kJson;
+  KeyValues low_member_limits;  // SWARM-96: settings of the brokers
 
   // The settings that the brokers need for this.
   [[nodiscard]] KeyValues BrokerKeys() const;
   // Whether the operator may take a topic out of a route.
   [[nodiscard]] bool changes_routes() const;
+  // Whether the members of a consumer group have different tags. Then messages have more of them.
+  [[nodiscard]] bool changes_tags() const;
   // REQUIRES: the plan has it.
   [[nodiscard]] const TopicPlan& topic(std::string_view name) const;
   [[nodiscard]] std::vector<std::string> TopicNames() const;

@@ -15,6 +15,7 @@ namespace rmq::simtest {
 namespace {
 
 constexpr seconds kTimeBeyondPoll{3};
+constexpr seconds kHeartbeatPause{5};
 
 class RemotingChannel final : public PopChannel {
  public:
@@ -23,11 +24,12 @@ class RemotingChannel final : public PopChannel {
 
   Result<std::vector<Popped>> Pop(Context& ctx, int broker,
                                   wire::PopMessageRequestHeader pop) override {
+    if (group_.has_releases() && member_.self.machine != nullptr) SendHeartbeat(ctx, broker);
     pop.consumer_group = group_.name;
     pop.init_mode = wire::kInitAtFirst;
     if (member_.Draw("pop: leaves the order open", 2) == 0) pop.order = group_.is_ordered;
-    pop.exp = group_.conditions.empty() ? member_.tags() : member_.condition();
-    if (!group_.conditions.empty()) pop.exp_type = "SQL92";
+    pop.exp = member_.filter();
+    if (group_.uses_sql) pop.exp_type = "SQL92";
     RMQ_TRY(LookFirst(ctx, broker, pop));
     wire::RemotingCommand request =
         !is_lite() ? wire::MakeRequest(wire::RequestCode::kPopMessage, pop)
@@ -96,6 +98,27 @@ class RemotingChannel final : public PopChannel {
 
  private:
   [[nodiscard]] bool is_lite() const { return group_.kind == GroupKind::kLite; }
+
+  // Like Apache's clients, it names its subscriptions after each change and now and then.
+  void SendHeartbeat(Context& ctx, int broker) {
+    auto& [due, release] = heartbeats_[broker];
+    if (ctx.Now() < due && release == member_.release()) return;
+    due = ctx.Now() + kHeartbeatPause;
+    release = member_.release();
+    wire::ConsumerData consumer{.consume_type = wire::ConsumeType::kPop, .group_name = group_.name};
+    const WallTime now = member_.client.runtime().clock().WallNow();
+    const auto subscribe =
+        group_.uses_sql ? client::Subscription::Where : client::Subscription::ToTags;
+    for (const std::string& topic : group_.topics) {
+      if (!member_.Subscribes(topic)) continue;
+      consumer.subscription_data_set.push_back(
+          subscribe(topic, member_.filter(), now).value().ToData());
+    }
+    wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
+    request.body = Bytes::Copy(wire::ToJson(
+        wire::HeartbeatData{.client_id = id_ + "-remoting", .consumer_data_set = {consumer}}));
+    (void)Send(ctx, broker, std::move(request));
+  }
 
   // Mostly the master. A replica forwards.
   std::string AnyNodeOf(int broker) {
@@ -185,6 +208,8 @@ class RemotingChannel final : public PopChannel {
   const GroupPlan& group_;
   const std::string id_;
   std::unique_ptr<client::ClientInstance> admin_;
+  // By broker: when the next one is due, and the release that the last one has named.
+  std::map<int, std::pair<Tick, size_t>> heartbeats_;
 };
 
 class SimpleChannel final : public PopChannel {
@@ -204,9 +229,9 @@ class SimpleChannel final : public PopChannel {
   Result<std::vector<Popped>> Pop(Context& ctx, int, wire::PopMessageRequestHeader pop) override {
     if (member_.Draw("pop: subscribes anew", 64) == 63) {
       consumer_->Unsubscribe(member_.group.topics.front());
-      condition_.reset();
+      release_.reset();
     }
-    if (std::exchange(condition_, member_.condition()) != member_.condition()) {
+    if (std::exchange(release_, member_.release()) != member_.release()) {
       member_.Subscribe(*consumer_);
     }
     RMQ_TRY(auto received,
@@ -238,7 +263,7 @@ class SimpleChannel final : public PopChannel {
 
   Member& member_;
   const std::unique_ptr<client::SimpleConsumer> consumer_;
-  std::optional<std::string> condition_;  // with which it has subscribed
+  std::optional<size_t> release_;  // with which it has subscribed
 };
 
 }  // namespace

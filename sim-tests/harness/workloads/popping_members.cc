@@ -37,6 +37,10 @@ class PopLoop {
     Context running = member_.UntilStop(ctx);
     runtime::TaskGroup slow_acks(ctx);
     for (int failures = 0; running.Check().has_value();) {
+      if (!member_.Subscribes(topic_.name)) {
+        (void)running.SleepFor(kPauseAfterFailedRead);
+        continue;
+      }
       const uint64_t other = member_.Draw("pop: changes its channel", 32);
       if (other >= 28 || failures > 0) channel_ = (channel_ + 1 + other) % channels_.size();
       const auto batch = Pop(running);

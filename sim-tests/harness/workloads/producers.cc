@@ -166,10 +166,12 @@ Producers::Operation Producers::DrawOperation(const Program& self, int& next) {
   const bool may_be_large = plan_.some_large && operation.way != Way::kBatch && count == 1 &&
                             padding > 0 && operation.wait < kLongestNearTimer;
   for (uint64_t i = 0; i < count; ++i) {
+    const uint64_t other = scene_.plan.changes_tags() ? MixBits(next) % 3 : kCollidingTags.size();
+    const std::string other_tag(other < kCollidingTags.size() ? kCollidingTags.at(other) : "");
     AddMessage(operation, fmt::format("p{}/{}#{}", self.number, self.life, next++),
                {.padding = padding / (count == 1 ? 1 : i + 2),
                 .may_be_large = may_be_large,
-                .tag = (tag + i) % 2 == 1 ? kTag : "",
+                .tag = (tag + i) % 2 == 1 ? kTag : other_tag,
                 .price = static_cast<int>((padding + i) % kPrices)});
   }
   return operation;

@@ -84,7 +84,7 @@ void Member::RunPushConsumer(Context& ctx, InHand& in_hand) {
     if (variant == 6) consumer->Unsubscribe(group.topics.front());
     if (variant >= 6) (void)own.SleepFor(kPauseAfterFailedRead);
     if (variant == 7) consumer->Resume();
-    if (variant == 6 || (group.conditions.size() > 1 && !scene.is_healed)) Subscribe(*consumer);
+    if (variant == 6 || group.has_releases()) Subscribe(*consumer);
   });
   consumer->Close(ctx);
 }
@@ -112,7 +112,7 @@ void Member::RunLitePullConsumer(Context& ctx) {
     if (Draw("member: seeks", 8) == 7 && !owned.empty()) {
       consumer->Seek(owned.rbegin()->first, QueueOffset{0});
     }
-    if (group.conditions.size() > 1) Subscribe(*consumer);
+    if (group.has_releases()) Subscribe(*consumer);
   });
   tasks.Wait();
   consumer->Close(ctx);
@@ -128,11 +128,11 @@ void Member::RunPullConsumer(Context& ctx) {
     for (QueueOffset from = committed.value_or(QueueOffset{0});;) {
       RMQ_TRY(const client::PullResult pulled,
               consumer->Pull(own, queue, from,
-                             {.tags = tags(),
+                             {.tags = group.uses_sql ? "*" : filter(),
                               .max_count = Draw("member: pulls one", 4) == 3 ? 1 : 32,
                               .suspend = kMembersPoll,
                               .timeout = seconds(3),
-                              .condition = condition()}));
+                              .condition = group.uses_sql ? filter() : ""}));
       for (const client::MessagePtr& message : pulled.messages) {
         if (!HandleUntilDone(own, *message)) return own.Check();
       }

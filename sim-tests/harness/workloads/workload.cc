@@ -6,6 +6,7 @@
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/proxies.h"
 #include "harness/occasions.h"
+#include "runtime/gate.h"
 #include "sim/machine.h"
 #include "sim/process.h"
 
@@ -14,6 +15,8 @@ namespace {
 
 constexpr milliseconds kStep{100};
 constexpr seconds kCalmStop{2};
+constexpr seconds kMeanTimeToRestart{8};
+constexpr seconds kMeanTimeAway{2};
 // A proxy waits 5 s for its calls.
 constexpr seconds kProxiesEnd{10};
 
@@ -29,6 +32,12 @@ void Scene::Announce(const MessageId& id, const client::Message& message, Tick n
   oracle.SendBegan(id, not_before, message.topic);
   for (const GroupPlan& group : plan.groups) {
     const GroupPlan::Wish wish = group.WishFor(message);
+    if (wish == GroupPlan::Wish::kDependsOnTime && group.has_known_filters()) {
+      wire::Properties properties = message.properties;
+      if (!message.tags.empty()) properties.Set(wire::kPropertyTags, message.tags);
+      oracle.filters().Follow(group.name, id, properties.ToString());
+      continue;
+    }
     for (int member = 0; member < group.members; ++member) {
       if (wish == GroupPlan::Wish::kUnwanted) oracle.NotFor(group.AudienceOf(member), id);
       if (wish == GroupPlan::Wish::kDependsOnTime) oracle.MayMiss(group.AudienceOf(member), id);
@@ -113,6 +122,29 @@ void Workload::StartConsumers() {
 
 void Workload::DisturbProxies(Context& ctx) {
   if (scene_.proxies.has_value()) scene_.proxies->Disturb(ctx);
+}
+
+// SWARM-95. A member is stopped cleanly, and may be killed if that takes too long.
+void Workload::RestartMembers(Context& ctx) {
+  runtime::TaskGroup restarts(ctx);
+  for (int i = 0; i < client_count(); ++i) {
+    if (!IsConsumer(i) || clients_[i].group->rollout != Rollout::kByRestart) continue;
+    restarts.Spawn("restart", [this, i](Context& own) {
+      const uint64_t object = clients_[i].draws;
+      const nanoseconds wait = DrawPause(sim_.draws(), "rollout: wait", object, kMeanTimeToRestart);
+      const nanoseconds away = DrawPause(sim_.draws(), "rollout: away", object, kMeanTimeAway);
+      if (!DrawHappens(sim_.draws(), "rollout: happens", object)) return;
+      if (!own.SleepFor(wait).has_value() || !client(i)->alive()) return;
+      sim::Process& old = *client(i);
+      RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "restarts {}", old.full_name());
+      sim_.Stop(old);
+      (void)old.WaitForEnd(own);
+      if (old.alive() && &old == client(i)) KillClient(i);
+      (void)own.SleepFor(away);
+      RestartClient(i);
+    });
+  }
+  restarts.Wait();
 }
 
 void Workload::Heal() {
@@ -217,7 +249,9 @@ void Workload::CheckRevival(Context& ctx, nanoseconds at_most) {
     // A member that has left in the storm may have failed to say so.
     const bool may_stay =
         client.life > 1 && (client.group->is_ordered || connections_may_be_silent_);
-    if (client.was_killed || may_stay) bereaved.insert(client.audience());
+    // MEMBERS-10: a new master waits for the former filter to come back.
+    const bool may_wait = client.group->is_ordered && client.group->ends_narrow;
+    if (client.was_killed || may_stay || may_wait) bereaved.insert(client.audience());
   }
   std::erase_if(scene_.deaf, [&](const auto& place) { return bereaved.contains(place.second); });
   producers_.CheckRevival(ctx, running, at_most);

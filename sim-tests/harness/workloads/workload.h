@@ -29,6 +29,8 @@ class Workload {
   void StartConsumers();
   // Kills, stops and starts the proxies until `ctx` ends.
   void DisturbProxies(Context& ctx);
+  // Restarts each member once whose group takes its new release that way, unless `ctx` ends first.
+  void RestartMembers(Context& ctx);
   // From now on all proxies run, and no listener fails or takes time.
   void Heal();
   // Producers finish what they are sending and end. Those that don't in time are I15.
