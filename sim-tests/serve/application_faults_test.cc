@@ -223,6 +223,17 @@ TEST_F(ServedApplication, ARefusalOutlastsThreeAttemptsAndADroppedMessageIsNamed
   EXPECT_THAT(Entries(report.dropped), ElementsAre("B after 2"));
 }
 
+// SERVE-22. The first random refusal would hit one of the first eight sends.
+TEST_F(ServedApplication, ARandomRefusalWaitsForAMessageThatIsNotStored) {
+  clients_.Http("POST /faults/lose-send-answer");
+  for (int attempt = 0; attempt < 9; ++attempt) Send("A");
+  for (const char* id : {"B", "C", "D", "E", "F", "G", "H"}) Send(id);
+  const MessageReport& report = Run({FaultKind::kRefuseSends});
+
+  EXPECT_EQ(report.stored_twice.findings.at(0).count, 9);
+  EXPECT_FALSE(report.dropped.findings.empty());
+}
+
 // SERVE-23.
 TEST_F(ServedApplication, OnlyAPushConsumerWithoutLocksPullsAQueueOutOfOrder) {
   for (const char* id : {"A", "B", "C"}) Send(id);

@@ -88,7 +88,9 @@ int MessageFaults::RefuseSend(const TrackedMessage& message, std::string_view id
     if (now < refused.until && ++refused.attempts <= kAttemptsOfClients) return refused.number;
   }
   int number = Hit(kKind, message.topic, "sends");
-  if (number == 0 && IsTurn(kKind, message.topic, {1, 7, 10, 30, interval_ / 2})) {
+  // A message whose response was lost is stored, so a swallowed refusal of it would do no harm.
+  if (number == 0 && message.lost_answer == 0 &&
+      IsTurn(kKind, message.topic, {1, 7, 10, 30, interval_ / 2})) {
     number =
         Begin(kKind, {.topic = message.topic, .lasts = kRandomRefusal}, message.topic, "sends");
   }
