@@ -273,11 +273,14 @@ Result<void> GroupAdmin::AddConsumption(Context& ctx, const std::string& group,
     }
     // Its members may have been sent on since.
     const QueueOffset pulled = traffic_.Next(group, topic, queue.queue_id).value_or(consumed);
+    // MEMBERS-17: owed messages count as pulled, also while a member catches up with them.
+    const QueueOffset owed_until = backlog.pending_count > 0 ? backlog.next : consumed;
     wire::OffsetWrapper& offsets =
         stats.offset_table[{topic, self_.config.broker_name, queue.queue_id}];
     offsets.broker_offset = queue.max.value;
     offsets.consumer_offset = consumed.value;
-    offsets.pull_offset = (backlog.is_popped ? backlog.next : std::max(consumed, pulled)).value;
+    offsets.pull_offset =
+        (backlog.is_popped ? backlog.next : std::max({consumed, pulled, owed_until})).value;
     if (backlog.first > queue.min) {
       offsets.last_timestamp = StoreTimeAt(ctx, store_, topic, queue.queue_id, backlog.first + -1);
     }
