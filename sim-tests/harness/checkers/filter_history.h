@@ -37,7 +37,7 @@ struct FilterWithdrawal {
   Interval request;
   FiltersByTopic filters;
   const MemberStay* leaver = nullptr;  // if it unregisters; then it counts only for a last member
-  bool is_of_all = false;              // A cut of the log may have taken the record of any filter.
+  bool is_of_all = false;              // A fault may have taken the record of any filter.
 };
 
 // Of one consumer group at one replica group. The deques keep their elements in place.

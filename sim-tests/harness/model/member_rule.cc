@@ -42,18 +42,24 @@ MemberRule::MemberRule(Cluster& cluster)
        .makes_dead_letters = is_set("maxWaitForMemberMillis") || is_set("maxOwedMessages")});
 }
 
-// A new master knows the filters, but not yet their members (MEMBERS-3).
+// A new master knows the filters, but not yet their members (MEMBERS-3). It lacks a filter whose
+// record was not committed, and the response to a heartbeat does not wait for that.
 MemberRule::Broker& MemberRule::NoticeFaults(const Exchange& call) {
   Broker& broker = brokers_[call.broker];
   const Oracle& oracle = cluster_.oracle();
   const bool was_cut = oracle.cuts() > 0 && oracle.WasCutSince(call.broker_name(), broker.cuts);
-  if (was_cut || broker.master != cluster_.MasterOf(call.broker)) {
+  const int master = cluster_.MasterOf(call.broker);
+  if (was_cut || broker.master != master || broker.life != cluster_.LifeOf(master)) {
+    if (const auto heard = std::exchange(broker.uncommitted, std::nullopt); heard.has_value()) {
+      history_.MayForgetAll(call.broker_name(), {heard->from, Now()});
+    }
     for (auto& [connection, seats] : broker.seats) {
       for (auto& [member, seat] : seats) seat.stay = nullptr;
     }
   }
   if (was_cut) history_.MayForgetAll(call.broker_name(), {broker.looked_at, Now()});
-  broker.master = cluster_.MasterOf(call.broker);
+  broker.master = master;
+  broker.life = cluster_.LifeOf(master);
   broker.cuts = oracle.cuts();
   broker.looked_at = Now();
   return broker;
@@ -148,10 +154,15 @@ void MemberRule::Answered(const Exchange& call, const wire::RemotingCommand& res
   for (auto at = first; at != last; ++at) at->second->request.until = Now();
   open_withdrawals_.erase(first, last);
   ReadAnswered(call, response);
-  const auto seats = broker.seats.find(call.connection);
-  if (seats == broker.seats.end()) return;
   const bool is_heard =
       call.node == broker.master && response.response_code() == wire::ResponseCode::kSuccess;
+  // The log commits its records in order.
+  if (is_heard && call.code() == wire::RequestCode::kSendMessageV2 &&
+      broker.uncommitted.has_value() && broker.uncommitted->until < call.began.at) {
+    broker.uncommitted.reset();
+  }
+  const auto seats = broker.seats.find(call.connection);
+  if (seats == broker.seats.end()) return;
   for (auto& [member, seat] : seats->second) {
     const auto heartbeat = seat.on_their_way.find(call.request.opaque);
     if (is_heard && heartbeat != seat.on_their_way.end() && seat.on_their_way.size() == 1) {
@@ -173,7 +184,11 @@ void MemberRule::SeatAnswered(const Exchange& call, const std::string& group, Se
     std::vector<FiltersByTopic> possible = {heartbeat.mapped()};
     for (const auto& [opaque, filters] : seat.on_their_way) possible.push_back(filters);
     std::vector<MemberStay::Step>& steps = seat.stay->steps;
-    if (steps.empty() || steps.back().possible != possible) steps.push_back({Now(), possible});
+    if (steps.empty() || steps.back().possible != possible) {
+      steps.push_back({Now(), possible});
+      std::optional<Interval>& uncommitted = brokers_[call.broker].uncommitted;
+      uncommitted = {uncommitted.has_value() ? uncommitted->from : Now(), Now()};
+    }
     seat.heard = call.began.at;
   }
   if (seat.stay != nullptr) seat.stay->last_seen = Now();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,7 +31,10 @@ class MemberRule final : public Rule {
   };
   struct Broker {
     int master = -1;
+    int life = 0;  // of the master
     int cuts = 0;
+    // From the first to the last heartbeat whose filters may not be in a committed record yet.
+    std::optional<Interval> uncommitted;
     Tick looked_at;
     std::map<uint64_t, std::map<GroupAndClient, Seat>> seats;  // by connection
     // What a member has named since it last withdrew something, at any node.
