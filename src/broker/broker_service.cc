@@ -31,7 +31,8 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       // Readers that wait in a queue of a deleted topic learn now that it is gone: a topic of the
       // same name begins anew, and may be further than they are by then.
       catalog_(self, core.metadata, core.guard, changes_, peers, [this] { pull_.ReleaseAll(); }),
-      filter_servers_(self, core.metadata.topics(), core.clients, core.rewinder),
+      filter_servers_(self, core.metadata.topics(), core.clients, core.metadata.owed(),
+                      core.rewinder),
       intake_(self, *core.store, core.metadata.topics(), core.stats.traffic,
               core.metadata.stored_bytes()),
       usage_(self.config, core.metadata),

@@ -186,6 +186,11 @@ constexpr auto kExcuses = std::to_array<Excuse>({
               (oracle.WasDeleted(subject.broker, subject.topic) ||
                oracle.cluster()->MaySendReadersBack(Cluster::BrokerNamed(subject.broker)));
      }},
+    // MEMBERS-13. Only the pull of a Filter Server names its group.
+    {"the members of a Filter Server's consumer group differ", Of(kServed), 12,
+     [](const Oracle& oracle, const Subject& subject) {
+       return oracle.filters().HasDiffered(subject.group, subject.topic);
+     }},
     {"a store is damaged", Of(kServed, kPrompt), 1, InCluster<HasDamagedStore>},
 });
 static_assert(kExcuses.size() <= ExcuseCounts().size());

@@ -291,7 +291,10 @@ void AvailabilityRule::CheckUnavailable(const Exchange& call,
                           [&](int node) { return WasGiven(Cause::kRot, cluster_, node); })) {
     return;
   }
-  if (call.caller.starts_with("filter")) subject.topic = topic;
+  if (call.caller.starts_with("filter")) {
+    subject.topic = topic;
+    subject.group = TextField(call.request, "consumerGroup");
+  }
   subject.meets_small_limit |= std::ranges::any_of(kLimits, [&](const Limit& limit) {
     return limit.code == code && limit.of_fetches == IsFetchCode(call.code()) &&
            IsSmall(limit.key, limit.enough);

@@ -42,13 +42,21 @@ void FilterServers::ConnectionClosed(const remoting::Connection& connection) {
 
 // FILTERSRV-3, MEMBERS-13.
 bool FilterServers::MustNotServe(std::string_view topic) const {
-  return rewinder_.Watches(topic) ||
-         std::ranges::any_of(clients_.filters().differing(), [&](const auto& group) {
-           return group.second->DiffersIn(topic) &&
-                  std::ranges::any_of(group.second->Find(topic)->filters, [](const auto& known) {
-                    return known.second.has_class_filter_mode;
-                  });
-         });
+  const auto uses_filter_servers = [&](const GroupFilters* group) {
+    const TopicFilters* of_topic = group == nullptr ? nullptr : group->Find(topic);
+    return of_topic != nullptr && std::ranges::any_of(of_topic->filters, [](const auto& known) {
+             return known.second.has_class_filter_mode;
+           });
+  };
+  const auto differs = [&](const auto& group) {
+    return group.second->DiffersIn(topic) && uses_filter_servers(group.second);
+  };
+  const auto is_owed = [&](const auto& row) {
+    return row.first.topic == topic &&
+           uses_filter_servers(clients_.filters().Find(row.first.group));
+  };
+  return rewinder_.Watches(topic) || std::ranges::any_of(clients_.filters().differing(), differs) ||
+         std::ranges::any_of(owed_.rows(), is_owed);
 }
 
 bool FilterServers::BrokerHasToServe() const {

@@ -93,6 +93,11 @@ std::string_view StatusName(GetStatus status) {
   return "UNKNOWN";
 }
 
+bool IsByFilterServer(const wire::PullMessageRequestHeader& header) {
+  return (header.sys_flag & wire::kPullAtFilterServerFlag) != 0 &&
+         !header.proxy_froward_client_id.empty();
+}
+
 size_t TextBytesOf(const wire::PullMessageRequestHeader& header) {
   return header.consumer_group.size() + header.topic.size() + header.subscription.size() +
          header.expression_type.size() + header.proxy_froward_client_id.size() +
@@ -231,9 +236,7 @@ bool PullProcessor::Check(PullRequest& pull) {
             header.queue_id, header.topic, topic->read_queue_nums,
             pull.request.connection()->peer().ToString()));
   }
-  const bool by_filter_server = (header.sys_flag & wire::kPullAtFilterServerFlag) != 0 &&
-                                !header.proxy_froward_client_id.empty();
-  if (by_filter_server && filter_servers_.MustNotServe(header.topic)) {
+  if (IsByFilterServer(header) && filter_servers_.MustNotServe(header.topic)) {
     return refuse(
         ResponseCode::kServiceNotAvailable,
         fmt::format("the consumers of topic[{}] pull at the broker for now, because the topic may "
@@ -364,6 +367,15 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
         (header.sys_flag & wire::kPullHasSubscriptionFlag) != 0 &&
         DiffersFromKnownFilter(metadata_.clients().filters().Find(header.consumer_group),
                                header.topic, type, text);
+  }
+  // MEMBERS-13. A consumer that brings its filter goes to the broker after this refusal.
+  if (pull.is_mixed && (header.sys_flag & wire::kPullHasSubscriptionFlag) != 0 &&
+      IsByFilterServer(header)) {
+    Refuse(pull, ResponseCode::kServiceNotAvailable,
+           fmt::format("the members of consumer group {} pull topic[{}] at the broker for now, "
+                       "because they differ or are owed messages",
+                       header.consumer_group, header.topic));
+    return false;
   }
   return true;
 }

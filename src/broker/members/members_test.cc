@@ -495,6 +495,27 @@ SIM_TEST(DifferingMembers, AreNotServedByFilterServers) {
   EXPECT_EQ(pull_of_filter_server(), ResponseCode::kPullNotFound);
 }
 
+// MEMBERS-13. The commit of a member could not end the owed messages that a Filter Server pulled.
+SIM_TEST(DifferingMembers, PullAtTheBrokerUntilNothingIsOwed) {
+  Rollout desk(ctx, sim);
+  const auto pull_of_filter_server = [&](const std::string& group) {
+    RemotingCommand pull = PullRequestOf({.group = group});
+    pull.ext_fields.Set("sysFlag", wire::kPullHasSubscriptionFlag | wire::kPullAtFilterServerFlag);
+    pull.ext_fields.Set("proxyFrowardClientId", "filtersrv");
+    return desk.Ask(std::move(pull)).response_code();
+  };
+  desk.PutAll({"B0"});
+  EXPECT_THAT(desk.old.Pull(), IsEmpty());
+  EXPECT_EQ(pull_of_filter_server("G"), ResponseCode::kServiceNotAvailable);
+  desk.old.Subscribe("A || B");
+  EXPECT_EQ(pull_of_filter_server("G"), ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(pull_of_filter_server("FILTERSRV_CONSUMER"), ResponseCode::kSuccess);
+  desk.old.uses_filter_servers = desk.fresh.uses_filter_servers = true;
+  desk.old.Subscribe("TAGS = 'B'");
+  desk.fresh.Subscribe("TAGS = 'B'");
+  EXPECT_EQ(pull_of_filter_server("FILTERSRV_CONSUMER"), ResponseCode::kServiceNotAvailable);
+}
+
 // MEMBERS-14: the messages of U are too old to be in memory, so a new group begins at its end.
 SIM_TEST(DifferingMembers, BeginInTheQueuesOfANewTopicThatNoMemberReadsYet) {
   Rollout desk(ctx, sim, {{"accessMessageInMemoryMaxRatio", "0"}});
