@@ -238,6 +238,8 @@ void MixedPulls::NoteRead(const Sorting& sorting, const Read& read) {
   reading.pulled_at = self_.runtime.clock().Now();
   reading.selector = sorting.selector;
   reading.catches_up |= sorting.from < sorting.consumed_until;
+  // A reader that asks for an offset again has discarded what it got from there on.
+  reading.pulled.erase(reading.pulled.lower_bound(sorting.from), reading.pulled.end());
   reading.pulled.insert(sorting.pulled.begin(), sorting.pulled.end());
   progress.rewound_to.reset();
   progress.is_blocked = read.is_blocked;

@@ -582,6 +582,19 @@ SIM_TEST(DifferingMembers, APullWhoseFilterNoHeartbeatHasNamedLeavesMessagesOwed
   EXPECT_EQ(desk.Offset(), 1);
 }
 
+// MEMBERS-7. A member discards a response when its filter has changed during the pull.
+SIM_TEST(DifferingMembers, AMessageStaysOwedIfItsReaderPullsAgainAndPassesIt) {
+  Rollout desk(ctx, sim);
+  desk.PutAll({"B0", "A1"});
+  EXPECT_THAT(desk.old.Pull(), ElementsAre("A1"));
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B0", "A1"));
+  RemotingCommand again = PullRequestOf({.topic = "T"});
+  again.ext_fields.Set("subscription", "A");
+  EXPECT_THAT(BodiesOf(desk.fresh.Ask(desk.broker, std::move(again))), ElementsAre("A1"));
+  desk.fresh.Commit();
+  EXPECT_EQ(desk.Offset(), 0);
+}
+
 // MEMBERS-15, MEMBERS-16.
 SIM_TEST(PoppingMembers, DoNotWaitForeverForAMemberThatNeverPops) {
   Rollout desk(ctx, sim, {{"maxWaitForMemberMillis", "20000"}});
