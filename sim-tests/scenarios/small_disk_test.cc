@@ -164,5 +164,28 @@ SIM_TEST(SmallDisk, AFullSlaveDeletesAndCatchesUpOnceItsMasterDeletesEarly) {
   EXPECT_EQ(StatusOf(ctx, pair, master).in_sync_slave_nums, 1);
 }
 
+// RETAIN-7, SPACE-2.
+SIM_TEST(SmallDisk, ASlaveDoesNotReportTheUnreadMessagesThatItsMasterHasDeleted) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
+  const int master = pair.Begin();
+  const auto status_row = [&](int member, const std::string& key) {
+    const auto info = pair.Ask(member, wire::MakeRequest(wire::RequestCode::kGetBrokerRuntimeInfo));
+    return wire::FromJson<wire::KVTable>(info.body).value().table.at(key);
+  };
+  for (int i = 0; i < 600; ++i) pair.Send(master, Padded("m", 2000));
+  pair.Pull(master, 0);
+  ASSERT_EQ(pair.Commit(master, 1), ResponseCode::kSuccess);
+  pair.SleepFor(seconds(70));
+  FillTo(pair, master, 89);
+  pair.SleepFor(seconds(30));
+  DiskOf(pair, master).SetCapacity(kAmpleBytes);
+  pair.Send(master, "tells the slave where the log begins");
+  FillTo(pair, 1 - master, 87);
+  pair.SleepFor(seconds(30));
+  ASSERT_NE(status_row(1 - master, "forciblyDeletedCommitLogFiles"), "0");
+  EXPECT_NE(status_row(master, "droppedMessages"), "0");
+  EXPECT_EQ(status_row(1 - master, "droppedMessages"), "0");
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -182,7 +182,8 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
   RMQ_SOMETIMES("store: a log file expires", !is_forced);
   RMQ_SOMETIMES("store: a follower drops a file that its master has dropped",
                 reason == Deletion::kGoneAtMaster);
-  Announce(end, is_forced, fronts);
+  // The master has reported what consumer groups have lost with its copy of the file.
+  if (reason != Deletion::kGoneAtMaster) Announce(end, is_forced, fronts);
   // In one step for everybody: no reader finds a queue that begins before the log.
   RMQ_ASSERT(end <= state_.positions.synced());  // RETAIN-1
   RMQ_ASSERT(end <= state_.positions.readable());
