@@ -369,13 +369,15 @@ void AddMemberKeys(ConfigSchema& schema, BrokerConfig& c) {
   constexpr int64_t kOneWeekMs = int64_t{7} * 24 * 60 * 60 * 1000;
   schema.BeginSection("Consumer groups whose members differ");
   schema.Add("subscriptionGraceMillis", c.subscription_grace_ms, kLive,
-             "How long the messages that a filter selects are kept for its consumer group after "
-             "the last member with that filter has left. It should cover the restart of a member.",
+             {"How long the messages that a filter selects are kept for its consumer group after "
+              "the last member with that filter has left. It should cover the restart of a member.",
+              "ms"},
              {.min = 0, .max = kOneWeekMs});
   schema.Add("maxWaitForMemberMillis", c.max_wait_for_member_ms, kLive,
-             "How long a queue of an ordered consumer group waits before a message that only "
-             "another member selects. After that, such messages become dead letters. With POP, no "
-             "message waits for a filter that has not been used for this long.",
+             {"How long a queue of an ordered consumer group waits before a message that only "
+              "another member selects. After that, such messages become dead letters. With POP, no "
+              "message waits for a filter that has not been used for this long.",
+              "ms"},
              {.min = 1000, .max = kOneWeekMs});
   schema.Add("maxOwedMessages", c.max_owed_messages, kLive,
              "The most messages that may wait for another member of a pulling consumer group. One "
