@@ -311,7 +311,7 @@ SIM_TEST(Advice, TheOnlyConsumerOfAGroupIsNotToldToAgreeWithOthers) {
 
   EXPECT_THAT(BillingFindingsAt(desk, 20), ElementsAre("queue_without_owner"));
   EXPECT_THAT(desk.Get("groups/billing")["findings.0.remedy"], Not(HasSubstr("same")));
-  EXPECT_THAT(desk.Get("groups/shipping")["findings.0.remedy"], HasSubstr("same subscriptions"));
+  EXPECT_THAT(desk.Get("groups/shipping")["findings.0.remedy"], HasSubstr("same topics"));
 }
 
 // CONSOLE-92.

@@ -87,9 +87,10 @@ class SimulatorTest(unittest.TestCase):
 
     def test_violations_assertions_crashes_and_hangs_are_failures(self):
         self.assertIsNone(self.failure_of("echo passed"))
-        self.assertEqual(self.failure_of("echo 'FAILED: I1'; exit 1"), "violation: I1")
-        self.assertEqual(self.failure_of("printf 'FAILED: I1\\nseed 1 hash 0\\nseed 1: I1: lost'; "
-                                         "exit 1"), "violation: I1: lost")
+        # The fifth argument is the file of --json.
+        results = '{"violations": [{"checker": "I1", "text": "lost"}]}'
+        self.assertEqual(self.failure_of(f"echo '{results}' > $5; exit 1"), "violation: I1: lost")
+        self.assertRegex(self.failure_of("echo 'FAILED: I1'; exit 1"), "^crash: exit code 1")
         self.assertRegex(self.failure_of("echo 'a.cc:1: assertion failed: x'; kill -ABRT $$"),
                          "^assertion: a.cc:1")
         self.assertRegex(self.failure_of("kill -SEGV $$"), "^crash")
