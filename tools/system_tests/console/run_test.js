@@ -265,11 +265,13 @@ journey(
   "row 54: the pages of a run are fetched when they are opened, in Chinese too",
   async (open) => {
     const page = await open(green, "", { locale: "zh-CN" });
-    const fetched = () =>
-      page.evaluate(
-        () =>
-          performance.getEntriesByType("resource").filter(({ name }) => /run/.test(name)).length,
+    // The folder run/ does not count: the message page needs a part of it, and is loaded ahead.
+    const fetched = async () => {
+      const names = await page.evaluate(() =>
+        performance.getEntriesByType("resource").map(({ name }) => name),
       );
+      return names.filter((name) => /pages\/run|zh_run/.test(name)).length;
+    };
     assert.equal(await fetched(), 0);
     await visit(page, "run");
     await sees(page, "调试日志");
