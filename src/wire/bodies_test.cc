@@ -504,10 +504,8 @@ TYPED_TEST(EveryBody, HasItsPropertiesInJavasOrder) {
   VisitFields(names, body);
   EXPECT_FALSE(names.last().empty());
   // DataVersion is in the order of its comparison, and TopicConfigAndQueueMapping has a base.
-  // ConsumeStats has a member of ours behind those of Apache.
   constexpr bool kInOrder = !std::is_same_v<TypeParam, DataVersion> &&
-                            !std::is_same_v<TypeParam, TopicConfigAndQueueMapping> &&
-                            !std::is_same_v<TypeParam, ConsumeStats>;
+                            !std::is_same_v<TypeParam, TopicConfigAndQueueMapping>;
   EXPECT_EQ(names.in_order(), kInOrder);
 }
 

@@ -57,8 +57,8 @@ struct OffsetWrapper {
 
 struct ConsumeStats {
   double consume_tps = 0;
-  std::map<MessageQueue, OffsetWrapper> offset_table;
   std::optional<std::vector<TopicDifference>> differences;  // not Apache's
+  std::map<MessageQueue, OffsetWrapper> offset_table;
   bool operator==(const ConsumeStats&) const = default;
 
   template <typename V>
