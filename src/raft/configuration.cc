@@ -111,6 +111,18 @@ std::string Configuration::Describe() const {
   return fmt::to_string(fmt::join(parts, ", "));
 }
 
+Configuration Configuration::AfterTakeover(const Ids& site, const Ids& voters) const {
+  Configuration next;
+  for (Peer peer : peers) {
+    peer.is_voter = peer.was_voter = voters.contains(peer.id);
+    if (peer.target_role == TargetRole::kRemoved && !peer.is_voter) continue;
+    const bool is_to_vote = peer.is_voter || site.contains(peer.id);
+    peer.target_role = is_to_vote ? TargetRole::kVoter : TargetRole::kLearner;
+    next.peers.push_back(std::move(peer));
+  }
+  return next;
+}
+
 Configuration Configuration::WithTarget(const std::vector<Peer>& target) const {
   Configuration next = WithoutFormerVoters(*this);
   for (Peer& peer : next.peers) peer.target_role = TargetRole::kRemoved;

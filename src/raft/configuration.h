@@ -76,6 +76,10 @@ struct Configuration {
   // "n0 votes, n1 joins, n2 learns, n3 leaves"
   std::string Describe() const;
 
+  // SITE-12: the first configuration of a new generation. Only `voters` vote in it, the other
+  // members of their `site` join them, and all others are learners.
+  [[nodiscard]] Configuration AfterTakeover(const Ids& site, const Ids& voters) const;
+
   // The next three functions REQUIRE that a majority has this configuration, in an epoch of the
   // leader's term.
   //

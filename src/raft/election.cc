@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "raft/generation.h"
 
 namespace rmq::raft {
 namespace {
@@ -33,8 +34,17 @@ void Election::Campaign(LogEnd own, Configuration configuration) {
   }
   // Terms come from the disk and from other members, so overflow is checked, not asserted.
   if (hard_state_.term == std::numeric_limits<int64_t>::max()) return;
+  if (!MayCampaign(hard_state_.term, own)) return;
   configuration_ = std::move(configuration);
   StartRound({.candidate = self_, .term = hard_state_.term + 1, .log = own, .pre_vote = true});
+}
+
+void Election::TakeOver(LogEnd own, Configuration configuration, int64_t term) {
+  RMQ_ASSERT(GenerationOf(term) > GenerationOf(std::max(hard_state_.term, own.term)));
+  leader_.clear();
+  vote_request_.reset();
+  configuration_ = std::move(configuration);
+  StartRound({.candidate = self_, .term = term, .log = own, .pre_vote = true});
 }
 
 void Election::StartRound(VoteRequest vote_request) {
@@ -51,15 +61,16 @@ void Election::CountVotes() {
   RMQ_ASSERT(vote_request_.has_value());
   // A known leader or a later term would have ended the campaign.
   RMQ_ASSERT(leader_.empty());
-  RMQ_ASSERT(vote_request_->term == hard_state_.term + (vote_request_->pre_vote ? 1 : 0));
+  RMQ_ASSERT(vote_request_->pre_vote == (vote_request_->term > hard_state_.term));
+  const bool is_takeover =
+      GenerationOf(vote_request_->term) > GenerationOf(vote_request_->log.term);
   // A member that has lost its disk has forgotten its votes.
-  const bool has_majority = configuration_.IsMajority(supporters_.intact);
-  if (!has_majority &&
-      !std::ranges::includes(supporters_.all, configuration_.RequiredForUnanimity())) {
-    return;
-  }
+  const bool has_majority = !is_takeover && configuration_.IsMajority(supporters_.intact);
+  const Ids all = is_takeover ? configuration_.Voters() : configuration_.RequiredForUnanimity();
+  if (!has_majority && !std::ranges::includes(supporters_.all, all)) return;
   const Verdict verdict =
-      JudgeCandidate(WriteQuorum::MajorityOf(configuration_.Voters()), supporters_);
+      is_takeover ? Verdict::kLeadAfterLoss
+                  : JudgeCandidate(WriteQuorum::MajorityOf(configuration_.Voters()), supporters_);
   RMQ_ASSERT(verdict != Verdict::kWait);
   VoteRequest won = *std::move(vote_request_);
   vote_request_.reset();

@@ -67,6 +67,9 @@ class Election {
   // Starts a pre-vote. `configuration` is the last one in this member's log. No request results if
   // this member may not become the leader.
   void Campaign(LogEnd own, Configuration configuration);
+  // SITE-12: starts the pre-vote for the first `term` of a new generation, which is to have
+  // `configuration`. All voters of that must agree. REQUIRES: this member is one of them.
+  void TakeOver(LogEnd own, Configuration configuration, int64_t term);
   // For terms that witnesses or an operator grant: begins `term`, and votes for this member.
   // REQUIRES: `term` is later than the member's.
   void StandFor(int64_t term);

@@ -11,6 +11,7 @@ namespace {
 
 constexpr size_t kMostDelayed = 8;
 constexpr size_t kMostOvertaken = 3;
+constexpr size_t kStepsPerSiteOperation = 40;
 
 ModelJudge::Tolerance ToleranceOf(const ModelCluster::Shape& shape) {
   if (shape.restores == ModelCluster::Restores::kAny) return ModelJudge::Tolerance::kSavedLoss;
@@ -30,21 +31,24 @@ ModelCluster::ModelCluster(const Shape& shape, uint64_t seed)
       }) {
   for (size_t i = 0; i < shape.members; ++i) first_ids_.insert("m" + std::to_string(i));
   for (const std::string& id : first_ids_) {
-    Member& member = members_.emplace_back(Member{.id = id, .election = Election(id, {})});
+    const int site = members_.size() + shape.far_members < shape.members ? 0 : 1;
+    if (site == 0) first_home_.voter_bits |= static_cast<uint8_t>(1U << members_.size());
+    Member& member =
+        members_.emplace_back(Member{.id = id, .site = site, .election = Election(id, {})});
     for (const std::string& other : first_ids_) member.roster[other] = {};
     Restart(member);
   }
-  for (size_t i = 0; shape.mode == Mode::kController && i < shape.witnesses; ++i) {
-    const std::string name = "w" + std::to_string(i);
-    witness_ids_.insert(name);
-    witnesses_[name].incarnation = ++last_serial_;
+  const size_t witness_count = shape.witnesses * (shape.far_members > 0 ? 2 : 1);
+  for (size_t i = 0; shape.mode == Mode::kController && i < witness_count; ++i) {
+    witnesses_["w" + std::to_string(i)] = {.incarnation = ++last_serial_,
+                                           .site = i < shape.witnesses ? 0 : 1};
   }
   // A lost disk could take the evidence of a restore with it.
   const bool loses_disks = shape.restores == Restores::kNone || shape.restores == Restores::kAny;
   weather_ = {.steps_per_fault = size_t{20} << Draw(4),
               .turns_per_campaign = size_t{6} << Draw(4),
               .messages_per_delay = size_t{3} << Draw(4),
-              .members_lose_disks = loses_disks && Draw(4) == 0,
+              .members_lose_disks = loses_disks && shape.far_members == 0 && Draw(4) == 0,
               .witnesses_lose_disks = loses_disks && Draw(2) == 0};
 }
 
@@ -83,6 +87,8 @@ void ModelCluster::Step() {
   Member& member = members_[Draw(members_.size())];
   if (Draw(weather_.steps_per_fault) == 0) {
     Fault();
+  } else if (shape_.far_members > 0 && Draw(kStepsPerSiteOperation) == 0) {
+    OperateSites(member);
   } else if (!delayed_.empty() && Draw(40) == 0) {
     TakeOne(delayed_, delayed_.size())();
   } else if (!in_flight_.empty() && Draw(5) != 0) {
@@ -152,7 +158,8 @@ void ModelCluster::WentBack(Member& member) {
 // After a loss of commits, a log may be shorter than it was seen to be without any restore.
 void ModelCluster::RaiseAlarm() {
   ++alarm_count_;
-  if (!has_restored_ && ToleranceOf(shape_) == ModelJudge::Tolerance::kNoLoss) {
+  if (!has_restored_ && !shape_.takes_over &&
+      ToleranceOf(shape_) == ModelJudge::Tolerance::kNoLoss) {
     judge_.Report("an alarm has no cause");
   }
 }
@@ -167,18 +174,20 @@ void ModelCluster::Lead(Member& leader) {
   } else if (kind < 6 || !leader.tracker.has_value()) {
     if (&other != &leader && Connect(leader, other)) Copy(leader, other);
   } else if (kind < 9) {
-    const std::string witness = "w" + std::to_string(Draw(shape_.witnesses));
+    const std::string witness =
+        "w" + std::to_string((leader.site * shape_.witnesses) + Draw(shape_.witnesses));
     const InSyncTracker::Call call =
         leader.tracker->NextCall(witness, leader.EndOfRecords(leader.committed));
     CallWitness(leader, witness, call.request,
                 [this, &leader, witness, number = call.number](const WitnessReply& reply) {
                   if (!leader.election.leads() || !leader.tracker.has_value()) return;
-                  leader.tracker->OnReply(witness, number, reply, witness_ids_);
+                  leader.tracker->OnReply(witness, number, reply, WitnessesOf(leader));
                 });
   } else {
     ChangeInSyncSet(leader);
   }
   Commit(leader);
+  if (leader.election.leads()) HandOverToOtherSite(leader, other);
 }
 
 // CONTROLLER-10, CONTROLLER-17. The record of a loss comes before any message.
@@ -186,20 +195,28 @@ void ModelCluster::Write(Member& leader) {
   const std::optional<InSyncTracker>& tracker = leader.tracker;
   if (tracker.has_value() && !tracker->has_confirmed_term()) return;
   if (tracker.has_value() && tracker->newest().size() < shape_.min_in_sync) return;
+  if (HomeOf(leader).first_term > leader.election.term() && Draw(8) != 0) return;
   const bool is_of_loss =
       leader.has_unrecorded_loss() && !std::exchange(leader.has_written_loss, true);
   leader.log.push_back(
       {.term = leader.election.term(),
        .epoch = leader.log.back().epoch,
        .serial = ++last_serial_,
-       .kind = is_of_loss ? ModelEntry::Kind::kLossRecord : ModelEntry::Kind::kMessage});
+       .kind = is_of_loss ? ModelEntry::Kind::kLossRecord : ModelEntry::Kind::kMessage,
+       .home = HomeOf(leader)});
   if (tracker.has_value() && tracker->MustSync()) leader.synced = leader.log.size();
+  // A takeover may leave a sole voter, whose commits would not survive a power cut otherwise.
+  if (shape_.mode == Mode::kDLedger && QuorumOf(leader).count == 1)
+    leader.synced = leader.log.size();
 }
 
 void ModelCluster::BeginEpoch(Member& leader, ModelEntry::Kind kind, int64_t skipped_numbers) {
   const int64_t epoch = leader.end().epoch + 1 + skipped_numbers;
-  leader.log.push_back(
-      {.term = leader.election.term(), .epoch = epoch, .serial = ++last_serial_, .kind = kind});
+  leader.log.push_back({.term = leader.election.term(),
+                        .epoch = epoch,
+                        .serial = ++last_serial_,
+                        .kind = kind,
+                        .home = HomeOfTerm(leader)});
   leader.synced = leader.log.size();
   leader.proposes = false;
   if (leader.tracker.has_value()) leader.tracker->OnEpochBegun(epoch);
@@ -215,6 +232,7 @@ void ModelCluster::ChangeInSyncSet(Member& leader) {
   if (leader.tracker->is_changing() && Draw(4) != 0) return;
   Ids members = {leader.id};
   for (const Member& other : members_) {
+    if (other.site != leader.site) continue;
     if (leader.roster.contains(other.id) && Draw(3) != 0) members.insert(other.id);
   }
   if (members.size() < std::min(shape_.min_in_sync, leader.tracker->newest().size())) return;
@@ -225,7 +243,7 @@ void ModelCluster::ChangeInSyncSet(Member& leader) {
 // Returns whether `follower` may copy the log now.
 bool ModelCluster::Connect(Member& leader, Member& follower) {
   const int64_t term = leader.election.term();
-  if (follower.is_cut_off || leader.is_cut_off) return false;
+  if (!Reaches(leader, follower)) return false;
   if (follower.election.term() == term && follower.election.leads()) return false;
   if (shape_.mode == Mode::kMasterSlave) {
     // A master follows no other until it is fenced.
@@ -312,7 +330,9 @@ void ModelCluster::OnAcknowledgement(Member& leader, const std::string& id, LogE
 
 WriteQuorum ModelCluster::QuorumOf(const Member& leader) const {
   if (leader.tracker.has_value()) return WriteQuorum::AllOf(leader.tracker->Required());
-  if (shape_.mode == Mode::kDLedger) return WriteQuorum::MajorityOf(first_ids_);
+  if (shape_.mode == Mode::kDLedger) {
+    return WriteQuorum::MajorityOf(IdsOf(HomeOf(leader).voter_bits));
+  }
   return {.members = first_ids_, .count = shape_.copies, .master = leader.id};
 }
 

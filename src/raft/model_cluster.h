@@ -9,6 +9,7 @@
 //   model_cluster.cc     messages, and the work of a leader and its followers
 //   model_elections.cc   how a member becomes the leader
 //   model_faults.cc      faults, and an operator's restores
+//   model_sites.cc       a second site, and an operator's moves between the sites
 #pragma once
 
 #include <cstddef>
@@ -46,6 +47,9 @@ class ModelCluster {
     size_t copies = 2;       // kMasterSlave: inSyncReplicas
     size_t lacking = 1;      // So many members may lack data at a time.
     Restores restores = Restores::kNone;
+    // So many of `members` are learners at a second site, which has witnesses of its own.
+    size_t far_members = 0;
+    bool takes_over = false;  // The operator forces takeovers. kController: Switches come anyway.
   };
 
   ModelCluster(const Shape& shape, uint64_t seed);
@@ -61,6 +65,7 @@ class ModelCluster {
   using Log = std::vector<ModelEntry>;
   struct Member {
     std::string id;
+    int site = 0;
     Election election;
     Log log;
     size_t synced = 0;
@@ -76,6 +81,7 @@ class ModelCluster {
     // It was restored, and has not caught up since. No rule may read this.
     bool is_restored = false;
     std::optional<WitnessCampaign> campaign;
+    ModelHome founded;  // by its last takeover
     // At a leader:
     std::optional<InSyncTracker> tracker;
     bool proposes = false;  // The epoch of the tracker's last proposal has not begun.
@@ -96,6 +102,7 @@ class ModelCluster {
   struct Witness {
     WitnessRecord record;
     int64_t incarnation = 0;
+    int site = 0;
   };
   // The state of the group after one step.
   struct Backup {
@@ -137,6 +144,9 @@ class ModelCluster {
   static void Apply(Member& member, size_t committed);
 
   void Campaign(Member& member);
+  static Configuration VotersOf(const Ids& ids);
+  [[nodiscard]] WitnessCampaign::Candidate CandidateOf(const Member& member) const;
+  void CampaignAtWitnesses(Member& member);
   void RequestVotes(Member& candidate, const VoteRequest& request);
   void OnVote(Member& candidate, const std::string& voter, const VoteRequest& request,
               const VoteResponse& vote);
@@ -147,6 +157,16 @@ class ModelCluster {
   void StartAsMaster(Member& master, const std::vector<Member*>& met);
   bool Recover(Member& master, const std::vector<Member*>& met);
   void TakeOffice(Member& leader, int64_t skipped_numbers = 0);
+
+  [[nodiscard]] ModelHome HomeOf(const Member& member) const;
+  [[nodiscard]] ModelHome HomeOfTerm(const Member& leader) const;
+  [[nodiscard]] Ids WitnessesOf(const Member& member) const;
+  [[nodiscard]] Ids IdsOf(uint8_t member_bits) const;
+  [[nodiscard]] bool Reaches(const Member& from, const Member& to) const;
+  void OperateSites(Member& member);
+  void TakeOver(Member& founder);
+  void BeginSwitch(Member& leader);
+  void HandOverToOtherSite(Member& leader, Member& successor);
 
   void Fault();
   void CutPower(Member& member);
@@ -167,7 +187,8 @@ class ModelCluster {
   std::vector<Member> members_;
   Ids first_ids_;
   std::map<std::string, Witness> witnesses_;
-  Ids witness_ids_;
+  ModelHome first_home_;
+  bool are_sites_apart_ = false;
   Weather weather_;
   Messages in_flight_;
   Messages delayed_;

@@ -27,6 +27,7 @@ Totals RunHistories(const ModelCluster::Shape& shape) {
     total.elections += judge.counts().elections;
     total.recorded_losses += judge.counts().recorded_losses;
     total.saved_messages += judge.counts().saved_messages;
+    total.moves += judge.counts().moves;
     total.alarms += cluster.alarm_count();
     if (judge.violation().empty()) continue;
     ADD_FAILURE() << judge.violation() << " in history " << seed;
@@ -80,6 +81,28 @@ TEST(ModelCluster, ASyncMasterRecordsEachLoss) {
 TEST(ModelCluster, AForcedControllerElectionRecordsEachLoss) {
   const Totals total = RunHistories({.mode = Mode::kController, .members = 3, .forces = true});
   EXPECT_GT(total.recorded_losses, 0);
+}
+
+// SITE-10 to SITE-12. Only the first commit of a generation may undo earlier ones.
+TEST(ModelCluster, ADLedgerSiteNeverLosesACommitToAnEarlierGeneration) {
+  const Totals total =
+      RunHistories({.mode = Mode::kDLedger, .members = 5, .far_members = 2, .takes_over = true});
+  EXPECT_GT(total.moves, kHistories / 2);
+  EXPECT_GT(total.recorded_losses, 0);
+}
+
+TEST(ModelCluster, AControllerSiteNeverLosesACommitToAnEarlierGeneration) {
+  const Totals total =
+      RunHistories({.mode = Mode::kController, .members = 4, .far_members = 2, .takes_over = true});
+  EXPECT_GT(total.moves, kHistories / 10);
+  EXPECT_GT(total.recorded_losses, 0);
+}
+
+// SITE-21, SITE-22.
+TEST(ModelCluster, ASwitchToTheControllersOfAnotherSiteLosesNoCommit) {
+  const Totals total =
+      RunHistories({.mode = Mode::kController, .members = 3, .witnesses = 1, .far_members = 1});
+  EXPECT_GT(total.moves, kHistories / 20);
 }
 
 // CONTROLLER-16.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "raft/generation.h"
 #include "raft/model_cluster.h"
 
 namespace rmq::raft {
@@ -9,13 +10,13 @@ namespace {
 
 constexpr int64_t kMostLostEpochs = 1000;
 
-Configuration VotersOf(const Ids& ids) {
+}  // namespace
+
+Configuration ModelCluster::VotersOf(const Ids& ids) {
   std::vector<Peer> peers;
   for (const std::string& id : ids) peers.push_back({.id = id});
   return Configuration::Initial(peers);
 }
-
-}  // namespace
 
 void ModelCluster::Campaign(Member& member) {
   if (shape_.mode == Mode::kMasterSlave) {
@@ -26,22 +27,35 @@ void ModelCluster::Campaign(Member& member) {
       StartAsMaster(member, met);
     return;
   }
-  ++member.process;
-  member.tracker.reset();
-  if (shape_.mode == Mode::kDLedger) {
-    member.election.Campaign(member.end(), VotersOf(first_ids_));
-    if (const auto& request = member.election.vote_request()) RequestVotes(member, *request);
+  if (shape_.mode == Mode::kController) {
+    if (HomeOf(member).site != member.site) return;
+    if (MayCampaign(member.election.term(), member.end())) CampaignAtWitnesses(member);
     return;
   }
-  member.election.ForgetLeader();
+  ++member.process;
+  member.election.Campaign(member.end(), VotersOf(IdsOf(HomeOf(member).voter_bits)));
+  if (const auto& request = member.election.vote_request()) RequestVotes(member, *request);
+  if (member.election.leads()) TakeOffice(member);
+}
+
+WitnessCampaign::Candidate ModelCluster::CandidateOf(const Member& member) const {
   WitnessCampaign::Candidate candidate{.id = member.id,
                                        .term = TermAbove(member.election.term()),
                                        .log_intact = member.log_intact(),
                                        .log = member.end(),
                                        .written_term = member.EndOfRecords().term,
-                                       .is_forced = shape_.forces && Draw(4) == 0,
-                                       .is_unclean = shape_.forces && Draw(2) == 0};
+                                       .first_term = HomeOf(member).first_term};
   for (const std::string& id : member.roster | std::views::keys) candidate.known_copies.insert(id);
+  return candidate;
+}
+
+void ModelCluster::CampaignAtWitnesses(Member& member) {
+  ++member.process;
+  member.tracker.reset();
+  member.election.ForgetLeader();
+  WitnessCampaign::Candidate candidate = CandidateOf(member);
+  candidate.is_forced = shape_.forces && Draw(4) == 0;
+  candidate.is_unclean = shape_.forces && Draw(2) == 0;
   member.campaign.emplace(std::move(candidate));
   BeginRound(member);
 }
@@ -50,7 +64,7 @@ void ModelCluster::Campaign(Member& member) {
 
 void ModelCluster::RequestVotes(Member& candidate, const VoteRequest& request) {
   for (Member& voter : members_) {
-    if (&voter == &candidate || voter.is_cut_off || candidate.is_cut_off) continue;
+    if (&voter == &candidate || !Reaches(candidate, voter)) continue;
     Send([this, &candidate, &voter, request, process = candidate.process,
           seen = candidate.SightingOf(voter), id = voter.id] {
       if (voter.id == id) Hear(voter, seen);
@@ -87,7 +101,7 @@ void ModelCluster::BeginRound(Member& candidate) {
   if (!candidate.campaign.has_value()) return;
   const WitnessCampaign::Round round = candidate.campaign->round();
   const bool is_survey = round == WitnessCampaign::Round::kSurvey;
-  for (const std::string& witness : witness_ids_) {
+  for (const std::string& witness : WitnessesOf(candidate)) {
     CallWitness(candidate, witness, candidate.campaign->witness_request(),
                 [this, &candidate, witness](const WitnessReply& reply) {
                   if (!candidate.campaign.has_value()) return;
@@ -97,7 +111,7 @@ void ModelCluster::BeginRound(Member& candidate) {
   }
   if (round == WitnessCampaign::Round::kRecheck) return;
   RequestVotes(candidate, {.candidate = candidate.id,
-                           .term = candidate.election.term() + (is_survey ? 1 : 0),
+                           .term = candidate.campaign->candidate().term,
                            .log = candidate.end(),
                            .pre_vote = is_survey});
 }
@@ -105,7 +119,8 @@ void ModelCluster::BeginRound(Member& candidate) {
 void ModelCluster::JudgeRound(Member& candidate) {
   if (!candidate.campaign.has_value()) return;
   WitnessCampaign& campaign = *candidate.campaign;
-  const auto [obstacle, mandate, is_below_floor, is_set_outdated] = campaign.Judge(witness_ids_);
+  const auto [obstacle, mandate, is_below_floor, is_set_outdated] =
+      campaign.Judge(WitnessesOf(candidate));
   if (is_below_floor && candidate.log_intact()) {
     WentBack(candidate);
     return;
@@ -114,7 +129,7 @@ void ModelCluster::JudgeRound(Member& candidate) {
   // In a survey, a new leader may write between the reply of a witness and that of a member.
   if (is_set_outdated && !is_survey) RaiseAlarm();
   if (obstacle != WitnessCampaign::Obstacle::kNone || !candidate.election.leader().empty() ||
-      candidate.election.term() + (is_survey ? 1 : 0) != mandate.term) {
+      !campaign.IsCurrentIn(candidate.election.term())) {
     return;
   }
   ++candidate.process;
@@ -227,6 +242,7 @@ void ModelCluster::TakeOffice(Member& leader, int64_t skipped_numbers) {
   leader.acknowledged.clear();
   BeginEpoch(leader, is_after_loss ? ModelEntry::Kind::kEpochAfterLoss : ModelEntry::Kind::kEpoch,
              skipped_numbers);
+  judge_.OnFirstEpoch(leader.log);
 }
 
 }  // namespace rmq::raft

@@ -24,7 +24,7 @@ void ModelCluster::Fault() {
     }
   } else if (kind >= 26) {
     member.lost_witnesses.clear();
-    for (const std::string& witness : witness_ids_) {
+    for (const std::string& witness : WitnessesOf(member)) {
       if (Draw(3) == 0) member.lost_witnesses.insert(witness);
     }
   } else if (kind >= 20) {
@@ -32,7 +32,7 @@ void ModelCluster::Fault() {
     for (Member& each : members_) each.is_cut_off = false;
     member.is_cut_off = !was_cut_off && kind < 24;
   } else if (kind < 6 && !witnesses_.empty()) {
-    Witness& witness = witnesses_.at("w" + std::to_string(Draw(shape_.witnesses)));
+    Witness& witness = witnesses_.at("w" + std::to_string(Draw(witnesses_.size())));
     witness.incarnation = ++last_serial_;
     if (weather_.witnesses_lose_disks) witness.record = {};
   } else if (kind < 11 || !MayLack(member)) {

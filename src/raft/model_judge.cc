@@ -1,6 +1,9 @@
 #include "raft/model_judge.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "raft/generation.h"
 
 namespace rmq::raft {
 namespace {
@@ -20,6 +23,16 @@ void ModelJudge::OnLeader(int64_t term, const std::string& id, bool has_unrecord
   if (has_unrecorded_loss) term_of_last_loss_ = std::max(term_of_last_loss_, term);
 }
 
+// SITE-11: each leader of a generation descends from its one founder.
+void ModelJudge::OnFirstEpoch(std::span<const ModelEntry> log) {
+  const int64_t generation = GenerationOf(log.back().term);
+  if (generation == 0) return;
+  const int64_t founding = founding_epochs_.emplace(generation, log.back().serial).first->second;
+  if (std::ranges::count(log, founding, &ModelEntry::serial) == 0) {
+    Report("a leader lacks the first epoch of its generation");
+  }
+}
+
 void ModelJudge::OnCommit(int64_t term, std::span<const ModelEntry> log, size_t count,
                           bool has_unrecorded_loss) {
   const std::span<const ModelEntry> commits = log.first(count);
@@ -27,9 +40,20 @@ void ModelJudge::OnCommit(int64_t term, std::span<const ModelEntry> log, size_t 
   if (added == commits.end()) return;
   // A leader before a recorded loss may count acknowledgements that are still under way.
   if (tolerance_ != Tolerance::kNoLoss && term < term_of_last_loss_) return;
+  // The old site may commit until it hears of the takeover. It saves those records then.
+  if (GenerationOf(term) < committed_generation_) return;
+  const bool takes_over =
+      std::exchange(committed_generation_, GenerationOf(term)) < GenerationOf(term);
+  if (!committed_.empty() && committed_.back().home.site != commits.back().home.site)
+    ++counts_.moves;
   if (lost != committed_.end()) {
     const auto from = static_cast<size_t>(added - commits.begin());
-    OnLost({lost, committed_.end()}, has_unrecorded_loss || HasLossRecord(log, from));
+    const bool is_recorded = has_unrecorded_loss || HasLossRecord(log, from);
+    if (takes_over && is_recorded) {
+      ++counts_.recorded_losses;
+    } else {
+      OnLost({lost, committed_.end()}, is_recorded);
+    }
     open_loss_ = from;
   }
   CheckOpenLoss(log, count, has_unrecorded_loss);

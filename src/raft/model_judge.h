@@ -14,6 +14,15 @@
 
 namespace rmq::raft {
 
+// Which members may lead. The members and the witnesses of the first site have the number 0.
+struct ModelHome {
+  int site = 0;
+  uint8_t voter_bits = 0;  // DLedger: one bit for each member that votes
+  int64_t first_term = 0;  // controller mode: WitnessCampaign::Candidate::first_term
+
+  bool operator==(const ModelHome&) const = default;
+};
+
 // One step of a member's log in the model.
 struct ModelEntry {
   enum class Kind : uint8_t { kMessage, kLossRecord, kEpoch, kEpochAfterLoss };
@@ -21,6 +30,7 @@ struct ModelEntry {
   int64_t epoch = 0;
   int64_t serial = 0;  // No two entries have the same.
   Kind kind = Kind::kMessage;
+  ModelHome home;  // of its epoch
 
   [[nodiscard]] bool begins_epoch() const { return kind >= Kind::kEpoch; }
   bool operator==(const ModelEntry&) const = default;
@@ -39,6 +49,7 @@ class ModelJudge {
     int64_t elections = 0;
     int64_t recorded_losses = 0;  // of commits
     int64_t saved_messages = 0;   // that were acknowledged, and lost without a record
+    int64_t moves = 0;            // commits at another site than the commit before
   };
 
   // `has_copy` says whether the log of any member has that entry.
@@ -46,6 +57,8 @@ class ModelJudge {
       : tolerance_(tolerance), has_copy_(std::move(has_copy)) {}
 
   void OnLeader(int64_t term, const std::string& id, bool has_unrecorded_loss);
+  // A leader has begun the first epoch of its term, which is the end of its `log`.
+  void OnFirstEpoch(std::span<const ModelEntry> log);
   // The leader of `term` commits the first `count` entries of its `log`.
   void OnCommit(int64_t term, std::span<const ModelEntry> log, size_t count,
                 bool has_unrecorded_loss);
@@ -79,6 +92,8 @@ class ModelJudge {
   std::set<int64_t> saved_;
   std::set<int64_t> unsaved_;
   int64_t term_of_last_loss_ = 0;
+  std::map<int64_t, int64_t> founding_epochs_;  // the serial of the first one, by generation
+  int64_t committed_generation_ = 0;            // of the last leader that has committed
   std::optional<size_t> open_loss_;  // Commits were lost from here on, and no commit records it.
   Counts counts_;
   std::string violation_;

@@ -62,16 +62,20 @@ WitnessCampaign::Judgement WitnessCampaign::Judge(const Ids& witnesses) const {
   size_t surveyed = 0;
   for (const auto& [witness, reply] : agreed_) {
     RMQ_ASSERT(witnesses.contains(witness));
-    if (reply.record.in_sync.has_value()) ++knowing;
+    const std::optional<InSyncSet>& stored = reply.record.in_sync;
+    if (stored.has_value() && stored->term >= candidate_.first_term) ++knowing;
     if (Lists(surveyed_, witness, reply.incarnation)) ++surveyed;
   }
   Judgement judgement{.obstacle = Obstacle::kWitnesses};
   const InSyncSet last = LastSet();
-  const bool majority_knows = knowing > witnesses.size() / 2;
+  const bool majority_knows = knowing > witnesses.size() / 2 && !candidate_.is_takeover;
   // A leader writes no record before a majority has stored a set of its term.
   const bool is_set_outdated = majority_knows && written_term_ > last.term;
   if (majority_knows && !is_set_outdated) {
     judgement = JudgeByLastSet(last);
+  } else if (candidate_.is_takeover && surveyed > witnesses.size() / 2) {
+    judgement = JudgeByAllCopies();
+    judgement.mandate.verdict = Verdict::kLeadAfterLoss;
   } else if (surveyed > 0 && surveyed == witnesses.size()) {
     judgement = JudgeByAllCopies();
   }

@@ -54,11 +54,20 @@ class WitnessCampaign {
     size_t least_copies = 0;
     bool is_forced = false;   // An operator accepts a loss.
     bool is_unclean = false;  // A forced candidate need not be in the set.
+    // SITE-21: the sets of earlier terms do not count, because the group's home has moved since.
+    int64_t first_term = 0;
+    // SITE-12: it begins a generation. It needs a majority of the witnesses and `known_copies`.
+    bool is_takeover = false;
   };
 
   explicit WitnessCampaign(Candidate candidate);
 
   [[nodiscard]] Round round() const { return round_; }
+  [[nodiscard]] const Candidate& candidate() const { return candidate_; }
+  // False if the candidate, which is in `term` now, has heard of a term that ends this campaign.
+  [[nodiscard]] bool IsCurrentIn(int64_t term) const {
+    return round_ == Round::kSurvey ? term < candidate_.term : term == candidate_.term;
+  }
   [[nodiscard]] WitnessRequest witness_request() const;
   // Replies to the requests of earlier rounds must not be passed in.
   void OnWitnessReply(const std::string& witness, const WitnessReply& reply);
