@@ -144,7 +144,8 @@ Result<bool> SavedRecovery::IsSettledByLog(Context& ctx, const SavedRecords& sav
   return LogHasKey(ctx, SavedProperty(record, wire::kPropertyRetryTopic), key);
 }
 
-// False: the log does not have the waiting message from which `record` was made.
+// False: `record` must be delivered, because the log does not have the waiting message from which
+// it was made, or has given up its transaction.
 Result<bool> SavedRecovery::FollowOriginal(Context& ctx, const wire::StoredMessage& record) {
   const Result<Bytes> found = parts().store.MessageAt(ctx, record.prepared_transaction_offset);
   if (!found.has_value()) {
@@ -162,11 +163,13 @@ Result<bool> SavedRecovery::FollowOriginal(Context& ctx, const wire::StoredMessa
     return true;
   }
   RMQ_TRY(const bool is_committed, transactions_.CommitAgain(ctx, original));
-  if (!is_committed) {
-    RMQ_TRY(Note(ctx, fmt::format("The transaction of message {} of topic {} had been committed, "
-                                  "and has since been rolled back or given up.",
-                                  key, RealTopicOf(original))));
-  }
+  if (is_committed) return true;
+  // No producer has decided otherwise, so the saved commit stands.
+  RMQ_TRY(const bool was_given_up, LogHasKey(ctx, wire::kTransCheckMaxTimeTopic, key));
+  if (was_given_up) return false;
+  RMQ_TRY(Note(ctx, fmt::format("The transaction of message {} of topic {} had been committed, "
+                                "and has since been rolled back.",
+                                key, RealTopicOf(original))));
   return true;
 }
 
