@@ -334,7 +334,6 @@ TEST_F(Daemons, RefuseJavaOptionsThatTheyCannotFollow) {
            {"JAVA_OPT=-Drocketmq.acl.plain.file=/acl.yml", "rocketmq.acl.plain.file"},
            {"JAVA_OPT=-Drocketmq.broker.rebalance.lockMaxLiveTime=5000", "60000"},
            {"JAVA_OPT=-Drocketmq.broker.diskSpaceWarningLevelRatio=most", "from 0 to 1"},
-           {"JAVA_OPT=-Drocketmq.zone=east", "rocketmq.zone"},
            {"JAVA_OPT=@options", "@options"}}) {
     EXPECT_THAT(OutputOf(variables + " mqbroker -m"),
                 AllOf(HasSubstr("exit 2: "), HasSubstr(named)))
@@ -342,6 +341,13 @@ TEST_F(Daemons, RefuseJavaOptionsThatTheyCannotFollow) {
   }
   EXPECT_THAT(OutputOf("JAVA_OPT='-Dtls.server.keyPassword=\"s3cret\"' mqbroker -m"),
               AllOf(HasSubstr("exit 2: "), Not(HasSubstr("s3cret"))));
+}
+
+// CONFIG-13, SITE-1.
+TEST_F(Daemons, TakeTheZoneFromApachesVariableAndOption) {
+  EXPECT_THAT(OutputOf("ROCKETMQ_ZONE=east mqbroker -p"), HasSubstr("zone=east"));
+  EXPECT_THAT(OutputOf("ROCKETMQ_ZONE=east JAVA_OPT=-Drocketmq.zone=west mqbroker -p"),
+              HasSubstr("zone=west"));
 }
 
 // CONFIG-13.

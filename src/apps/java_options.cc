@@ -113,7 +113,6 @@ constexpr auto kFixedBrokerProperties = std::to_array<FixedProperty>({
     {"rocketmq.broker.multiPathSplitter", ",", "this broker keeps its log in one directory"},
     {"rocketmq.broker.rebalance.lockMaxLiveTime", "60000",
      "a queue lock of this broker lasts 60000 ms"},
-    {"rocketmq.zone", "", "this broker registers no zone, so the zone's clients would not find it"},
 });
 
 Result<void> CheckFixedProperties(const SystemProperties& properties) {
@@ -210,6 +209,8 @@ Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& proper
                           "relative paths begin at the working directory; start the server there");
     } else if (name == "rocketmq.namesrv.addr") {
       RMQ_TRY(add("namesrvAddr", property.value));
+    } else if (name == "rocketmq.zone" && runs_broker) {
+      RMQ_TRY(add("zone", property.value));
     } else if (name == "rocketmq.acl.plain.file" && runs_broker) {
       RMQ_TRY(std::string path, AclFileOf(property, PlacesOf(properties).home));
       RMQ_TRY(add("plainAclPath", std::move(path)));

@@ -369,6 +369,11 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kRecover, On(recovery_, &RecoveryService::Recover), {Access::kChange}},
       {Code::kDiscardRecoverable, On(recovery_, &RecoveryService::Discard), {Access::kDelete}},
 
+      // Sites
+      {Code::kGetSiteStatus, On(*core_.replication, &Replication::SiteStatus)},
+      {Code::kSwitchSite, On(*core_.replication, &Replication::SwitchSite), {Access::kChange}},
+      {Code::kTakeOverSite, On(*core_.replication, &Replication::TakeOverSite), {Access::kChange}},
+
       // The broker itself
       {Code::kCleanExpiredConsumeQueue,
        On(store_admin_, &StoreAdmin::CleanExpiredQueues),
@@ -429,9 +434,9 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
                       RequestCode::kAuthUpdateUser, RequestCode::kAuthDeleteUser,
                       RequestCode::kAuthCreateAcl, RequestCode::kAuthUpdateAcl,
                       RequestCode::kAuthDeleteAcl, RequestCode::kDeleteTopicInBrokerList});
-  constexpr std::array kOfEveryRole = {RequestCode::kUpdateBrokerConfig,
-                                       RequestCode::kDeleteExpiredCommitLog,
-                                       RequestCode::kConsumeMessageDirectly};
+  constexpr std::array kOfEveryRole = {
+      RequestCode::kUpdateBrokerConfig, RequestCode::kDeleteExpiredCommitLog,
+      RequestCode::kConsumeMessageDirectly, RequestCode::kTakeOverSite};
   constexpr std::array kConsumingAtMaster = {
       RequestCode::kConsumerSendMsgBack, RequestCode::kPopMessage,
       RequestCode::kNotification,        RequestCode::kPeekMessage,

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "wire/site_lags.h"
 #include "wire/stats_bodies.h"
 
 namespace rmq::broker {
@@ -66,6 +67,15 @@ void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics
   Family& away = page.Gauge("rocketmq_replica_missing_seconds",
                             "How long a replica has been missing; 0 while it follows.");
   for (const auto& [id, count] : away_seconds) away.Add(count, Labels({{"replica", id}}));
+  if (!status.site.has_value()) return;
+  page.Gauge("rocketmq_site_generation", "The generation of this master. Each takeover raises it.")
+      .Add(status.generation.value_or(0), Labels({{"site", *status.site}}));
+  Family& site_lag =
+      page.Gauge("rocketmq_site_lag_seconds",
+                 "The age of the oldest record that the best copy at another site lacks.");
+  for (const auto& [site, millis] : wire::LagsOfSites(status)) {
+    site_lag.AddSeconds(milliseconds(millis), Labels({{"site", site}}));
+  }
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "access/refusal_log.h"
 #include "base/text.h"
 #include "base/trim.h"
+#include "raft/generation.h"
 #include "wire/controller_bodies.h"
 #include "wire/controller_headers.h"
 
@@ -53,7 +54,7 @@ wire::ReplicasInfo ReplicasOf(Group& group) {
   const raft::InSyncSet in_sync = InSyncOf(group);
   const auto members = KnownMembers(group);
   wire::ReplicasInfo info;
-  info.master_epoch = in_sync.term;
+  info.master_epoch = raft::TermInGeneration(in_sync.term);
   info.sync_state_set_epoch = in_sync.epoch;
   for (const auto& [id, member] : members) {
     (in_sync.members.contains(id) ? info.in_sync_replicas : info.not_in_sync_replicas)

@@ -5,10 +5,12 @@ rmq_library(NAME ha
     commit_rule.cc
     controller_mode.cc
     controllers.cc
+    copy_gap.cc
     dledger_mode.cc
     elected_mode.cc
     election_state.cc
     epochs.cc
+    home_keeper.cc
     in_sync_keeper.cc
     java_wire.cc
     leadership.cc
@@ -28,6 +30,8 @@ rmq_library(NAME ha
     roster.cc
     safety_net.cc
     saved_records.cc
+    site_orders.cc
+    sites.cc
     status.cc
     twins.cc
     link_authenticator.cc

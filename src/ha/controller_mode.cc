@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "ha/sites.h"
 #include "runtime/gate.h"
 #include "runtime/log_event.h"
 
@@ -54,6 +55,12 @@ ControllerMode::ControllerMode(Node& node, ElectionState& election)
 void ControllerMode::Introduce(RosterEntry& own) const {
   own.store_id = node().identity.member;
   own.is_learner = node().options.async_learner;
+  if (!own.site.empty()) own.ha_address = node().identity.ha_address;
+}
+
+bool ControllerMode::IsLearner(const RosterEntry& member) const {
+  const std::string home = LastHome(node()).site;
+  return home.empty() ? member.is_learner : member.site != home;
 }
 
 Roster ControllerMode::ExpectedReplicas() const {
@@ -66,6 +73,7 @@ Roster ControllerMode::ExpectedReplicas() const {
 }
 
 std::optional<std::string> ControllerMode::HandicapOf(const RosterEntry& member) const {
+  if (IsFar(node(), member)) return std::nullopt;  // It has the controllers of its own site.
   const Tick now = node().runtime.clock().Now();
   if (!controllers_.MajorityAnswers(now) || controllers_.MajorityHears(member.store_id, now)) {
     return std::nullopt;
@@ -75,8 +83,11 @@ std::optional<std::string> ControllerMode::HandicapOf(const RosterEntry& member)
 
 void ControllerMode::AddToStatus(wire::HaRuntimeInfo& info) const {
   info.controllers = controllers_.Status(node().runtime.clock().Now());
-  if (!node().leads || !keeper().tracker().is_changing()) return;
-  info.pending_change = "the controllers have not stored the new in-sync set yet";
+  if (!node().leads) return;
+  if (keeper().tracker().is_changing()) {
+    info.pending_change = "the controllers have not stored the new in-sync set yet";
+  }
+  if (IsSwitching()) info.pending_change = "the replica group is being switched to another site";
 }
 
 void ControllerMode::AddFacts(Facts& facts) const {
@@ -88,6 +99,57 @@ void ControllerMode::AddFacts(Facts& facts) const {
     if (keeper().tracker().confirmed().contains(entry.store_id)) ids.insert(entry.broker_id);
   }
   facts["syncStateSet"] = fmt::to_string(fmt::join(ids, ","));
+}
+
+// --- sites ---
+
+// SITE-21: the election at the other site needs all members, and all controllers of its candidate.
+std::string ControllerMode::ObstacleToSwitch(const std::string& /*site*/) const {
+  if (const std::string failures = controllers_.DescribeFailures(); !failures.empty()) {
+    return "a switch needs all controllers. Start " + failures;
+  }
+  if (!node().leads) return {};
+  if (HomeOf(node()).empty()) {
+    return "members of several sites may lead. Move the master with mqadmin electMaster";
+  }
+  for (const RosterEntry& member : ExpectedReplicas()) {
+    if (node().Follows(member)) continue;
+    return fmt::format("a switch needs all members, and {} does not follow the master. {}",
+                       member.Describe(), AdviceForMissingReplica());
+  }
+  return {};
+}
+
+void ControllerMode::BeginSwitch(const std::string& site) {
+  RMQ_ASSERT(keeper_.has_value());
+  keeper_->home().Order(site);
+}
+
+Result<void> ControllerMode::TakeOver(Context& ctx, int64_t term, const raft::Ids& members) {
+  raft::WitnessCampaign::Candidate candidate = MakeCandidate(ctx.Now());
+  candidate.term = term;
+  candidate.known_copies = members;
+  candidate.least_copies = 0;
+  candidate.is_forced = false;
+  candidate.is_takeover = true;
+  return RunCampaign(ctx, candidate, /*is_transfer=*/true);
+}
+
+// SITE-5: the controllers of this site do not hear a master at another one, but the NameServers do.
+bool ControllerMode::FindLeaderAtOtherSite(Context& ctx) {
+  if (node().options.zone.empty()) return false;
+  Context stoppable = ctx.WithCancellation(election().role_scope());
+  for (const Member& member : node().host.FindMembers(stoppable)) {
+    if (member.broker_id != 0 || member.java) continue;
+    const Result<Reply> reply = node().CallOnce(
+        stoppable, member.ha_address, node().MakeRequest(RequestType::kDescribe), kLeaderLease);
+    if (!reply.has_value() || !reply->master || reply->term > kMaxTerm) continue;
+    const std::string leader = reply->sender.value_or(Sender()).member.store_id;
+    if (leader.empty() || leader == node().identity.member) continue;
+    RMQ_REACHED("ha: a member finds its leader through the NameServers");
+    HearLeader(reply->term, leader, member.ha_address);
+  }
+  return election().role_scope().cancelled();
 }
 
 // --- elections ---
@@ -106,7 +168,8 @@ raft::WitnessCampaign::Candidate ControllerMode::MakeCandidate(Tick now) const {
       .log_intact = !node().integrity.is_suspect(),
       .log = election().OwnLogEnd(),
       .written_term = EndOfRecords(state.epochs, node().log.written().value).term,
-      .known_copies = controllers_.AliveMembers(now)};
+      .known_copies = controllers_.AliveMembers(now),
+      .first_term = LastHome(node()).first_term};
   for (const RosterEntry& entry : state.roster) {
     if (HasStoreId(entry)) candidate.known_copies.insert(entry.store_id);
   }
@@ -122,25 +185,43 @@ raft::WitnessCampaign::Candidate ControllerMode::MakeCandidate(Tick now) const {
 }
 
 Result<void> ControllerMode::Campaign(Context& ctx, bool is_transfer) {
-  if (node().options.async_learner) {
-    return Fail(ErrorCode::kUnavailable, "this member is an asyncLearner; waiting for a leader");
+  // SITE-22: a leader that has given up its sets hands over to a learner.
+  const bool moves_home = is_transfer && LastHome(node()).first_term > election()->term();
+  Result<void> may_lead = CheckGeneration();
+  if (IsLearner(node().OwnEntry()) && !moves_home && may_lead.has_value()) {
+    may_lead =
+        Fail(ErrorCode::kUnavailable,
+             fmt::format("this member is {}; waiting for a leader{}",
+                         LastHome(node()).site.empty() ? "an asyncLearner" : "not at the home",
+                         AdviceForLostHome()));
   }
-  const raft::WitnessCampaign::Candidate candidate = MakeCandidate(ctx.Now());
+  if ((!may_lead.has_value() || node().state.epochs.empty()) && FindLeaderAtOtherSite(ctx)) {
+    return {};
+  }
+  RMQ_TRY(may_lead);
+  return RunCampaign(ctx, MakeCandidate(ctx.Now()), is_transfer);
+}
+
+Result<void> ControllerMode::RunCampaign(Context& ctx,
+                                         const raft::WitnessCampaign::Candidate& candidate,
+                                         bool is_transfer) {
   const std::optional<Tick> unclean_since = std::exchange(best_unclean_since_, std::nullopt);
   const std::optional<Tick> refused_since = std::exchange(refused_since_, std::nullopt);
   raft::WitnessCampaign campaign(candidate);
   for (;; campaign.NextRound()) {
-    Judgement judgement = RunRound(ctx, campaign, candidate.term, is_transfer);
+    Judgement judgement = RunRound(ctx, campaign, is_transfer);
+    needs_all_copies_ = judgement.obstacle == Obstacle::kKnownCopies ||
+                        (needs_all_copies_ && campaign.round() != Round::kRecheck);
     const bool is_survey = campaign.round() == Round::kSurvey;
     if (election().stop().cancelled() || !election()->leader().empty() ||
-        election()->term() != candidate.term - (is_survey ? 1 : 0)) {
+        !campaign.IsCurrentIn(election()->term())) {
       return {};
     }
     ReportWhatWentBack(judgement);
     // The campaign has counted this log as intact.
     if (candidate.log_intact && node().integrity.is_suspect()) return node().Save(ctx);
     if (judgement.obstacle == Obstacle::kNone && !judgement.mandate.admitted.empty() &&
-        controllers_.AllHaveAnsweredFor(ctx.Now()) < kTimeToBeHeard) {
+        !candidate.is_takeover && controllers_.AllHaveAnsweredFor(ctx.Now()) < kTimeToBeHeard) {
       return {};
     }
     if (judgement.obstacle != Obstacle::kNone) {
@@ -161,7 +242,7 @@ Result<void> ControllerMode::Campaign(Context& ctx, bool is_transfer) {
     }
     if (!is_survey) continue;
     // CONTROLLER-14.
-    if (is_refused_by_member_ && !candidate.is_forced &&
+    if (is_refused_by_member_ && !candidate.is_forced && !candidate.is_takeover &&
         ctx.Now() - refused_since.value_or(ctx.Now()) < kTimeForBetterLog) {
       refused_since_ = refused_since.value_or(ctx.Now());
       return Fail(ErrorCode::kUnavailable, WhyNoLeader(judgement, campaign.supporters()));
@@ -185,9 +266,19 @@ void ControllerMode::ReportWhatWentBack(const Judgement& judgement) {
   RMQ_LOG_EVENT(node().runtime.log(), kWarn, "ha", "ha.controllers-went-back", "{}", text);
 }
 
+// A member at another site is asked only if its vote is needed, because a round waits for each
+// reply. So a site that is away does not delay an ordinary failover.
+bool ControllerMode::IsAskedForVote(const std::string& member,
+                                    const raft::WitnessCampaign::Candidate& candidate) const {
+  if (candidate.is_takeover) return candidate.known_copies.contains(member);
+  if (controllers_.AliveMembers(node().runtime.clock().Now()).contains(member)) return true;
+  return !controllers_.members().contains(member) &&
+         (needs_all_copies_ || candidate.first_term > candidate.log.term);
+}
+
 // Returns when the round gives a mandate, or when all have replied or timed out.
 ControllerMode::Judgement ControllerMode::RunRound(Context& ctx, raft::WitnessCampaign& campaign,
-                                                   int64_t term, bool is_transfer) {
+                                                   bool is_transfer) {
   const bool is_survey = campaign.round() == Round::kSurvey;
   leader_is_heard_ = is_refused_by_member_ = false;
   runtime::Cancellation decided;
@@ -198,8 +289,10 @@ ControllerMode::Judgement ControllerMode::RunRound(Context& ctx, raft::WitnessCa
     // A survey hears each member: it may have a better log. Any member may spare a loss.
     if (is_survey && open_votes > 0) return;
     const Judgement now = campaign.Judge(controllers_.ids());
-    if (now.obstacle == Obstacle::kNone && now.mandate.verdict == raft::Verdict::kLead)
+    if (now.obstacle == Obstacle::kNone &&
+        (now.mandate.verdict == raft::Verdict::kLead || campaign.candidate().is_takeover)) {
       decided.Cancel();
+    }
   };
   runtime::TaskGroup group(open);
   for (const std::string& address : controllers_.addresses()) {
@@ -216,14 +309,15 @@ ControllerMode::Judgement ControllerMode::RunRound(Context& ctx, raft::WitnessCa
     });
   }
   const raft::VoteRequest vote_request{.candidate = node().identity.member,
-                                       .term = term,
+                                       .term = campaign.candidate().term,
                                        .log = election().OwnLogEnd(),
                                        .pre_vote = is_survey};
   Request request = node().MakeRequest(RequestType::kVote);
   request.transfer = is_transfer;
-  const raft::Ids alive = controllers_.AliveMembers(ctx.Now());
   for (const raft::Peer& peer : Followers()) {
-    if (campaign.round() == Round::kRecheck || !alive.contains(peer.id)) continue;
+    if (campaign.round() == Round::kRecheck || !IsAskedForVote(peer.id, campaign.candidate())) {
+      continue;
+    }
     ++open_votes;
     group.Spawn("member vote", [&, peer](Context& own) {
       const Result<raft::VoteResponse> vote = RequestVote(own, peer, vote_request, request);
@@ -253,6 +347,10 @@ std::string ControllerMode::WhyNoLeader(const Judgement& judgement,
         failures);
   }
   if (is_refused_by_member_) return "there is no master, and another member has a better log";
+  if (judgement.obstacle == Obstacle::kKnownCopies && LastHome(node()).first_term > 0) {
+    return "there is no master: a move between sites was interrupted, so all members must be up. "
+           "If a site is lost, run mqadmin takeOverSite for the other one";
+  }
   if (judgement.obstacle == Obstacle::kKnownCopies) {
     return "there is no master: the controllers do not know this replica group, so all of its "
            "members must be up. If one is lost for good, run mqadmin electMaster for the one with "
@@ -321,10 +419,14 @@ Result<void> ControllerMode::BeginFirstEpoch(Context& ctx) {
   RMQ_ASSERT(mandate_.term == election()->term());
   keeper_.reset();
   assigned_ids_.clear();
-  TakeBrokerId(ChooseBrokerId(node().Introduce().member));
+  TakeBrokerId(ChooseBrokerId(node().OwnEntry()));
   assigned_ids_.clear();
-  AddToRoster(node().state.roster, node().Introduce().member);
-  RMQ_TRY(node().BeginEpoch(ctx));
+  AddToRoster(node().state.roster, node().OwnEntry());
+  EpochChange change;
+  if (IsFounder() || IsLearner(node().OwnEntry())) {
+    change.home = {.site = node().options.zone, .first_term = election()->term()};
+  }
+  RMQ_TRY(node().BeginEpoch(ctx, std::move(change)));
   keeper_.emplace(node(), controllers_, mandate_);
   return {};
 }
@@ -355,6 +457,13 @@ std::vector<raft::Peer> ControllerMode::Followers() const {
   for (const auto& [id, member] : controllers_.members()) {
     followers.push_back({.id = id, .address = member.ha_address});
   }
+  for (const RosterEntry& member : ExpectedReplicas()) {
+    if (member.ha_address.empty() || member.site == node().options.zone ||
+        controllers_.members().contains(member.store_id)) {
+      continue;
+    }
+    followers.push_back({.id = member.store_id, .address = member.ha_address});
+  }
   return followers;
 }
 
@@ -369,6 +478,7 @@ bool ControllerMode::CanCommitWith(const raft::Ids& members) const {
 }
 
 bool ControllerMode::MaySucceed(const std::string& member) const {
+  if (IsLeavingSite()) return keeper().home().MaySucceed(*leadership(), member);
   const raft::InSyncTracker& tracker = keeper().tracker();
   return !tracker.is_changing() && tracker.confirmed().contains(member) &&
          controllers_.MajorityAnswers(node().runtime.clock().Now());

@@ -29,6 +29,10 @@ class ControllerMode final : public ElectedMode {
   Result<void> BeginFirstEpoch(Context& ctx) override;
   void Introduce(RosterEntry& own) const override;
   Roster ExpectedReplicas() const override;
+  bool IsLearner(const RosterEntry& member) const override;
+  std::string ObstacleToSwitch(const std::string& site) const override;
+  void BeginSwitch(const std::string& site) override;
+  bool IsSwitching() const override { return keeper().home().has_order(); }
   std::optional<std::string> HandicapOf(const RosterEntry& member) const override;
   std::string_view AdviceForMissingReplica() const override {
     return "Start it, or remove it with mqadmin cleanBrokerMetadata";
@@ -44,8 +48,14 @@ class ControllerMode final : public ElectedMode {
   bool HasSameMode(const RosterEntry& member) const override { return !member.store_id.empty(); }
   Eagerness eagerness() const override;
   Result<void> Campaign(Context& ctx, bool is_transfer) override;
+  Result<void> TakeOver(Context& ctx, int64_t term, const raft::Ids& members) override;
+  bool FindLeaderAtOtherSite(Context& ctx);
+  Result<void> RunCampaign(Context& ctx, const raft::WitnessCampaign::Candidate& candidate,
+                           bool is_transfer);
+  [[nodiscard]] bool IsAskedForVote(const std::string& member,
+                                    const raft::WitnessCampaign::Candidate& candidate) const;
   raft::WitnessCampaign::Candidate MakeCandidate(Tick now) const;
-  Judgement RunRound(Context& ctx, raft::WitnessCampaign& campaign, int64_t term, bool is_transfer);
+  Judgement RunRound(Context& ctx, raft::WitnessCampaign& campaign, bool is_transfer);
   void ReportWhatWentBack(const Judgement& judgement);
   std::string WhyNoLeader(const Judgement& judgement, const raft::Supporters& supporters) const;
   Result<raft::LogEnd> LogForVote(const Request& /*request*/) const override {
@@ -67,6 +77,7 @@ class ControllerMode final : public ElectedMode {
   bool MaySucceed(const std::string& member) const override;
   std::string PreferredLeader(nanoseconds led_for) const override;
   std::string ReasonToPrefer() const override { return "it transfers leadership for electMaster"; }
+  bool IsLeavingSite() const override { return keeper().home().is_leaving(); }
   std::string ReasonToTransfer(const raft::Progress& /*progress*/) const override { return {}; }
   Result<void> Govern(Context& ctx) override;
   const InSyncKeeper& keeper() const;
@@ -79,6 +90,7 @@ class ControllerMode final : public ElectedMode {
   // Of the last round: whether a controller hears a leader, and whether a member has refused.
   bool leader_is_heard_ = false;
   bool is_refused_by_member_ = false;
+  bool needs_all_copies_ = false;  // The last campaign has failed for want of one.
   // Since then only an unclean election could have made this member the leader.
   std::optional<Tick> best_unclean_since_;
   // Since then this member could have won, and has left that to a member with a better log.

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/marks.h"
 #include "ha/log_server.h"
+#include "ha/sites.h"
 #include "runtime/gate.h"
 
 namespace rmq::ha {
@@ -18,6 +19,18 @@ constexpr seconds kQuorumTimeout{3};
 constexpr seconds kMinTimeBeforeTransfer{10};
 // Less than the 3 s that Apache's tools wait for an answer.
 constexpr milliseconds kConfigurationChangeTimeout{2500};
+
+bool HasTargetRole(const raft::Peer& peer) {
+  return peer.is_voter == (peer.target_role == raft::TargetRole::kVoter);
+}
+
+raft::Ids MembersAt(const Node& node, const std::string& site) {
+  raft::Ids ids;
+  for (const RosterEntry& member : AllMembers(node)) {
+    if (member.site == site) ids.insert(member.id);
+  }
+  return ids;
+}
 
 }  // namespace
 
@@ -58,11 +71,8 @@ void DLedgerMode::AddHistoryFacts(Facts& facts) const {
 }
 
 void DLedgerMode::AddToStatus(wire::HaRuntimeInfo& info) const {
-  const auto has_target_role = [](const raft::Peer& peer) {
-    return peer.is_voter == (peer.target_role == raft::TargetRole::kVoter);
-  };
   const raft::Configuration& configuration = membership_.configuration();
-  if (!node().leads || std::ranges::all_of(configuration.peers, has_target_role)) return;
+  if (!node().leads || std::ranges::all_of(configuration.peers, HasTargetRole)) return;
   info.pending_change = "the voters are changing: " + configuration.Describe();
 }
 
@@ -90,6 +100,50 @@ Result<void> DLedgerMode::ChangeConfiguration(Context& ctx, const std::vector<ra
               "no majority has committed the change yet; it may still take effect. Try again");
 }
 
+// --- sites ---
+
+bool DLedgerMode::BelongsToHome(const RosterEntry& member) const {
+  const raft::Peer* peer = membership_.configuration().Find(member.id);
+  return peer != nullptr && peer->target_role == raft::TargetRole::kVoter;
+}
+
+// SITE-20.
+void DLedgerMode::BeginSwitch(const std::string& site) {
+  const raft::Ids voters = MembersAt(node(), site);
+  std::vector<raft::Peer> target;
+  for (raft::Peer peer : membership_.WithCallableAddresses(membership_.configuration()).peers) {
+    if (peer.target_role == raft::TargetRole::kRemoved) continue;
+    peer.target_role =
+        voters.contains(peer.id) ? raft::TargetRole::kVoter : raft::TargetRole::kLearner;
+    target.push_back(std::move(peer));
+  }
+  pending_target_ = std::move(target);
+}
+
+// A voter that is absent after a takeover joins later, and the switch does not wait for it.
+bool DLedgerMode::IsSwitching() const {
+  return pending_target_.has_value() ||
+         std::ranges::any_of(membership_.configuration().peers, [](const raft::Peer& peer) {
+           return peer.is_voter && !HasTargetRole(peer);
+         });
+}
+
+Result<void> DLedgerMode::TakeOver(Context& ctx, int64_t term, const raft::Ids& members) {
+  // A log that was still being copied may not list this member yet.
+  const bool is_listed = membership_.configuration().Find(node().identity.member) != nullptr;
+  founded_ = membership_
+                 .WithCallableAddresses(is_listed ? membership_.configuration()
+                                                  : membership_.static_configuration())
+                 .AfterTakeover(MembersAt(node(), node().options.zone), members);
+  election().Change(
+      [&](raft::Election& own) { own.TakeOver(election().OwnLogEnd(), founded_, term); });
+  RMQ_TRY(RunRounds(ctx, founded_, /*is_transfer=*/true));
+  if (election()->leads()) return {};
+  return Fail(ErrorCode::kUnavailable,
+              fmt::format("the takeover needs the votes of {}, and has not got them all",
+                          fmt::join(founded_.Voters(), ", ")));
+}
+
 // --- elections ---
 
 ElectedMode::Eagerness DLedgerMode::eagerness() const {
@@ -99,18 +153,26 @@ ElectedMode::Eagerness DLedgerMode::eagerness() const {
   return node().options.preferred_leader_id == self ? Eagerness::kFirst : Eagerness::kUsual;
 }
 
-Result<void> DLedgerMode::Campaign(Context& ctx, bool is_transfer) {
+Result<void> DLedgerMode::RunRounds(Context& ctx, const raft::Configuration& configuration,
+                                    bool is_transfer) {
   votes_.clear();
-  election().Change([&](raft::Election& own) {
-    own.Campaign(election().OwnLogEnd(), membership_.configuration());
-  });
   std::optional<raft::VoteRequest> sent;
   while (election()->vote_request().has_value() && election()->vote_request() != sent &&
          !election().stop().cancelled()) {
     sent = election()->vote_request();
     RMQ_TRY(node().Save(ctx));
-    RequestVotes(ctx, *sent, is_transfer);
+    RequestVotes(ctx, configuration, *sent, is_transfer);
   }
+  return {};
+}
+
+Result<void> DLedgerMode::Campaign(Context& ctx, bool is_transfer) {
+  RMQ_TRY(CheckGeneration());
+  const raft::Configuration configuration =
+      membership_.WithCallableAddresses(membership_.configuration());
+  election().Change(
+      [&](raft::Election& own) { own.Campaign(election().OwnLogEnd(), configuration); });
+  RMQ_TRY(RunRounds(ctx, configuration, is_transfer));
   if (election()->leader().empty()) return Fail(ErrorCode::kUnavailable, WhyNoLeader());
   // All logs are suspect at a group's first election, and none has lost anything.
   if (election()->leads() && !membership_.bootstrapped()) {
@@ -124,7 +186,9 @@ std::string DLedgerMode::WhyNoLeader() const {
   if (own != nullptr && own->target_role == raft::TargetRole::kRemoved && !own->is_voter) {
     return "this broker was removed from dLegerPeers: stop it, and delete its store";
   }
-  if (own == nullptr || !own->is_voter) return "this member is not a voter; waiting for a leader";
+  if (own == nullptr || !own->is_voter) {
+    return fmt::format("this member is not a voter; waiting for a leader{}", AdviceForLostHome());
+  }
   if (!refusals_.empty()) {
     const auto& [id, why] = *refusals_.begin();
     return fmt::format("there is no leader, and {} refuses this member: {}", id, why);
@@ -162,18 +226,19 @@ std::string DLedgerMode::WhyNoLeader() const {
 }
 
 // Returns when the round is decided, or when every peer has replied or timed out.
-void DLedgerMode::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request,
-                               bool is_transfer) {
+void DLedgerMode::RequestVotes(Context& ctx, const raft::Configuration& configuration,
+                               const raft::VoteRequest& vote_request, bool is_transfer) {
   Request request = node().MakeRequest(RequestType::kVote);
   request.transfer = is_transfer;
   if (!membership_.bootstrapped()) request.initial_voters = membership_.configuration().Voters();
-  const raft::Ids voters = membership_.configuration().RequiredForUnanimity();
+  const raft::Ids voters = configuration.RequiredForUnanimity();
   votes_.clear();
   refusals_.clear();
   runtime::Cancellation decided;
   Context open = ctx.WithCancellation(decided);
   runtime::TaskGroup group(open);
-  for (const raft::Peer& peer : membership_.Others()) {
+  for (const raft::Peer& peer : configuration.peers) {
+    if (peer.id == node().identity.member) continue;
     if (!voters.contains(peer.id) || peer.address.empty()) continue;
     group.Spawn("dledger vote", [&, peer](Context& own) {
       const Result<raft::VoteResponse> vote = RequestVote(own, peer, vote_request, request);
@@ -256,12 +321,13 @@ Result<void> DLedgerMode::LearnTerm(Context& ctx, const raft::Configuration& con
 // --- the leader ---
 
 Result<void> DLedgerMode::BeginFirstEpoch(Context& ctx) {
-  RMQ_ASSERT(membership_.configuration().IsVoter(node().identity.member));
   node().state.knows_term = true;
   pending_target_.reset();
   std::optional<raft::Configuration> initial;
   if (!membership_.bootstrapped()) initial = membership_.configuration();
-  return node().BeginEpoch(ctx, std::move(initial));
+  if (IsFounder()) initial = founded_;
+  RMQ_ASSERT(initial.value_or(membership_.configuration()).IsVoter(node().identity.member));
+  return node().BeginEpoch(ctx, {.configuration = std::move(initial)});
 }
 
 // DLEDGER-13: a voter sees a new epoch once it is durable on the leader. A non-voter sees it once a
@@ -334,7 +400,7 @@ Result<void> DLedgerMode::Govern(Context& ctx) {
     }
     RMQ_REACHED("ha: the members of a group change");
     RMQ_ASSERT(next->IsVoter(node().identity.member));  // A leader keeps its own vote.
-    RMQ_TRY(leadership()->BeginEpoch(ctx, std::move(next)));
+    RMQ_TRY(leadership()->BeginEpoch(ctx, {.configuration = std::move(next)}));
   }
 }
 

@@ -31,6 +31,9 @@ class DLedgerMode final : public ElectedMode {
   std::string_view AdviceForMissingReplica() const override {
     return "Start it, or remove it from dLegerPeers at the leader";
   }
+  bool BelongsToHome(const RosterEntry& member) const override;
+  void BeginSwitch(const std::string& site) override;
+  bool IsSwitching() const override;
   void AddFacts(Facts& facts) const override;
   void AddHistoryFacts(Facts& facts) const override;
   void AddToStatus(wire::HaRuntimeInfo& info) const override;
@@ -50,7 +53,10 @@ class DLedgerMode final : public ElectedMode {
   bool HasSameMode(const RosterEntry& member) const override { return member.store_id.empty(); }
   Eagerness eagerness() const override;
   Result<void> Campaign(Context& ctx, bool is_transfer) override;
-  void RequestVotes(Context& ctx, const raft::VoteRequest& vote_request, bool is_transfer);
+  Result<void> TakeOver(Context& ctx, int64_t term, const raft::Ids& members) override;
+  Result<void> RunRounds(Context& ctx, const raft::Configuration& configuration, bool is_transfer);
+  void RequestVotes(Context& ctx, const raft::Configuration& configuration,
+                    const raft::VoteRequest& vote_request, bool is_transfer);
   std::string WhyNoLeader() const;
   Result<raft::LogEnd> LogForVote(const Request& request) const override;
 
@@ -79,6 +85,7 @@ class DLedgerMode final : public ElectedMode {
   std::map<std::string, raft::VoteResponse> votes_;  // of the last round, by voter
   std::map<std::string, std::string> refusals_;      // of the last round, by voter
   std::optional<std::vector<raft::Peer>> pending_target_;
+  raft::Configuration founded_;  // by this member's last takeover
 };
 
 }  // namespace rmq::ha

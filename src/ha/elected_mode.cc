@@ -2,21 +2,31 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "ha/sites.h"
+#include "raft/generation.h"
 #include "runtime/log_event.h"
 
 namespace rmq::ha {
 namespace {
 
 constexpr milliseconds kElectionTimeout{150};  // DLEDGER-4; plus a random part of up to twice this
+// ROLE-5: a member with a better priority has won by then, if it can.
+constexpr seconds kTimeForBetterPriority{2};
+// The operator's tool orders again after an attempt, so an order that has waited is dropped.
+constexpr seconds kTakeoverOrderLasts{3};
 
 }  // namespace
 
 Result<void> ElectedMode::Elect(Context& ctx, Occasion occasion) {
   RMQ_ASSERT(!election_->leads());
+  if (const std::optional<Takeover> takeover = std::exchange(takeover_, std::nullopt)) {
+    return RunTakeover(ctx, *takeover);
+  }
   const bool is_transfer = std::exchange(transferred_term_, std::nullopt) == election_->term();
   if (!is_transfer) AwaitLeader(ctx, occasion);
   if (election_.role_scope().cancelled()) return {};
@@ -33,6 +43,77 @@ Result<void> ElectedMode::Elect(Context& ctx, Occasion occasion) {
   return {};
 }
 
+void ElectedMode::BeginTakeover(const raft::Ids& members) {
+  takeover_ = {.members = members,
+               .generation = raft::GenerationOf(election_->term()),
+               .lapses_at = node_.runtime.clock().Now() + kTakeoverOrderLasts};
+  election_.ForgetLeader();
+  election_.role_scope().Cancel();
+}
+
+Result<void> ElectedMode::RunTakeover(Context& ctx, const Takeover& takeover) {
+  if (ctx.Now() >= takeover.lapses_at) return {};
+  if (takeover.generation != raft::GenerationOf(election_->term())) return {};  // SITE-13
+  RMQ_TRY(node_.host.CheckTables());
+  raft::Ids all = takeover.members;
+  for (const RosterEntry& member : AllMembers(node_)) all.insert(member.name());
+  const int64_t term = raft::TermOfTakeover(std::max(election_->term(), election_.OwnLogEnd().term),
+                                            node_.identity.member, all);
+  if (term > kMaxTerm) return Fail(ErrorCode::kUnavailable, "no later generation is left");
+  RMQ_TRY(TakeOver(ctx, term, takeover.members));
+  if (!election_->leads()) return {};
+  RMQ_REACHED("ha: a site takes over");
+  RMQ_LOG_EVENT(node_.runtime.log(), kWarn, "ha", "ha.site-takes-over",
+                "the site {} takes over: this member begins generation {} at offset {}. Members "
+                "that have more save the rest when they return, and consumers that have read "
+                "further go back",
+                node_.options.zone, raft::GenerationOf(term), node_.log.written().value);
+  return {};
+}
+
+Result<void> ElectedMode::CheckGeneration() const {
+  if (raft::MayCampaign(election_->term(), election_.OwnLogEnd())) return {};
+  RMQ_REACHED("ha: a member of an earlier generation does not campaign");
+  return Fail(ErrorCode::kUnavailable,
+              fmt::format("a takeover has begun generation {}, and this member waits for its "
+                          "master. If no site has one, run mqadmin takeOverSite",
+                          raft::GenerationOf(election_->term() + 1)));
+}
+
+std::string ElectedMode::AdviceForLostHome() const {
+  const std::string home = HomeOf(node_);
+  if (home.empty() || node_.options.zone.empty() || home == node_.options.zone) return {};
+  return fmt::format(". If the site {} is lost, run mqadmin takeOverSite -z {}", home,
+                     node_.options.zone);
+}
+
+bool ElectedMode::IsFounder() const {
+  return raft::GenerationOf(election_->term()) > raft::GenerationOf(election_.OwnLogEnd().term);
+}
+
+// ROLE-5. The last leader is left out, because it is probably the one that has failed.
+bool ElectedMode::KnowsBetterPriority() const {
+  return std::ranges::any_of(ExpectedReplicas(), [&](const RosterEntry& member) {
+    return member.priority < node_.options.election_priority && member.name() != last_leader_ &&
+           !IsLearner(member);
+  });
+}
+
+// ROLE-5. REQUIRES: `request` is a pre-vote that this member would grant, for an equal log.
+bool ElectedMode::InsistsOnPriority(const Request& request, Tick now) {
+  const int32_t other =
+      request.sender.has_value() ? request.sender->member.priority : kLowestPriority;
+  if (other <= node_.options.election_priority || request.transfer ||
+      request.member == node_.options.preferred_leader_id || node_.is_stopping ||
+      IsLearner(node_.OwnEntry())) {
+    return false;
+  }
+  if (!insists_since_.has_value() || insists_since_->first != election_->term()) {
+    insists_since_ = {election_->term(), now};
+  }
+  return now - insists_since_->second < kTimeForBetterPriority;
+}
+
 void ElectedMode::AwaitLeader(Context& ctx, Occasion occasion) {
   const auto drawn = node_.runtime.random().Draw(
       "dledger: pause", StableHash(node_.identity.member), 2 * kElectionTimeout.count());
@@ -40,7 +121,8 @@ void ElectedMode::AwaitLeader(Context& ctx, Occasion occasion) {
   const auto stagger = static_cast<uint64_t>(node_.identity.broker_id * kPollInterval.count());
   milliseconds timeout = kElectionTimeout + milliseconds(drawn + stagger) % (2 * kElectionTimeout);
   if (occasion == Occasion::kSteppedDown || node_.is_stopping ||
-      node_.log.disk().Plan().is_relieved || eagerness() == Eagerness::kLast) {
+      node_.log.disk().Plan().is_relieved || eagerness() == Eagerness::kLast ||
+      (eagerness() == Eagerness::kUsual && KnowsBetterPriority())) {
     timeout *= 3;  // It should lead only if no other member can.
   } else if (eagerness() == Eagerness::kFirst) {
     timeout /= 5;
@@ -135,7 +217,7 @@ Result<void> ElectedMode::OnRequest(Context& ctx, const Request& request, Reply&
     if (request.transfer && election_.stop().cancelled()) {
       return Fail(ErrorCode::kUnavailable, "it stops");
     }
-    OnAnnouncement(request, ctx.Now());
+    OnAnnouncement(request);
   }
   election_.OnTerm(request.term);
   return request.from_replica ? OnFollowerRequest(ctx, request, reply) : Result<void>();
@@ -145,12 +227,17 @@ std::optional<int32_t> ElectedMode::MajorityHeadroom(Tick now) {
   return node_.leads ? std::optional(leadership_->MajorityHeadroom(now)) : std::nullopt;
 }
 
-void ElectedMode::OnAnnouncement(const Request& request, Tick now) {
-  election_.Change(
-      [&](raft::Election& election) { election.OnLeader(request.term, request.member); });
+void ElectedMode::HearLeader(int64_t term, const std::string& leader, const std::string& address) {
+  election_.Change([&](raft::Election& election) { election.OnLeader(term, leader); });
+  if (term != election_->term()) return;
+  election_.leader_heard = node_.runtime.clock().Now();
+  leader_address_ = address;
+  last_leader_ = leader;
+}
+
+void ElectedMode::OnAnnouncement(const Request& request) {
+  HearLeader(request.term, request.member, request.address);
   if (request.term != election_->term()) return;
-  election_.leader_heard = now;
-  leader_address_ = request.address;
   if (request.headroom.has_value()) node_.log.disk().NoteHeadroomOfMajority(*request.headroom);
   if (!request.transfer) return;
   transferred_term_ = request.term;
@@ -177,6 +264,11 @@ Result<void> ElectedMode::OnVoteRequest(Context& ctx, const Request& request, Re
     reply.granted = vote.granted;
     reply.log_intact = vote.log_intact;
   });
+  if (reply.granted && request.pre_vote && vote_request.log == own &&
+      InsistsOnPriority(request, ctx.Now())) {
+    RMQ_REACHED("ha: a member insists on its priority");
+    reply.granted = false;
+  }
   reply.written_term = EndOfRecords(node_.state.epochs, node_.log.written().value).term;
   // DLEDGER-1: a vote is in the state that is saved before the reply.
   RMQ_ASSERT(!reply.granted || request.pre_vote || node_.state.voted_for == request.member);

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "ha/election_state.h"
 #include "ha/leadership.h"
@@ -29,6 +30,7 @@ class ElectedMode : public Mode, protected LeaderRules {
   Result<void> CheckRoleMayChange() const final;
   Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) final;
   [[nodiscard]] std::vector<std::string> Others() const final;
+  void BeginTakeover(const raft::Ids& members) final;
 
  protected:
   ElectedMode(Node& node, ElectionState& election) : node_(node), election_(election) {
@@ -45,6 +47,8 @@ class ElectedMode : public Mode, protected LeaderRules {
   [[nodiscard]] virtual Eagerness eagerness() const = 0;
   // As Elect, after the election timeout.
   virtual Result<void> Campaign(Context& ctx, bool is_transfer) = 0;
+  // SITE-12: the campaign for the first `term` of a generation, in which all `members` must vote.
+  virtual Result<void> TakeOver(Context& ctx, int64_t term, const raft::Ids& members) = 0;
   // Fails if the request must be refused. Otherwise returns the log to compare the candidate's
   // with.
   [[nodiscard]] virtual Result<raft::LogEnd> LogForVote(const Request& request) const = 0;
@@ -59,6 +63,15 @@ class ElectedMode : public Mode, protected LeaderRules {
   Result<raft::VoteResponse> RequestVote(Context& ctx, const raft::Peer& voter,
                                          const raft::VoteRequest& vote_request, Request request);
 
+  // This member has heard that `leader`, at the HA address `address`, leads `term`.
+  void HearLeader(int64_t term, const std::string& leader, const std::string& address);
+  // SITE-11. Fails if a generation has begun of which this log has no epoch.
+  Result<void> CheckGeneration() const;
+  // The end of a learner's message that it has no leader. It is empty without sites.
+  [[nodiscard]] std::string AdviceForLostHome() const;
+  // Whether this member has won the first term of a generation, and has not begun its epoch yet.
+  [[nodiscard]] bool IsFounder() const;
+
   Node& node() { return node_; }
   [[nodiscard]] const Node& node() const { return node_; }
   ElectionState& election() { return election_; }
@@ -70,8 +83,17 @@ class ElectedMode : public Mode, protected LeaderRules {
   }
 
  private:
+  struct Takeover {
+    raft::Ids members;
+    int64_t generation = 0;  // when it was ordered
+    Tick lapses_at;
+  };
+
+  Result<void> RunTakeover(Context& ctx, const Takeover& takeover);
   void AwaitLeader(Context& ctx, Occasion occasion);
-  void OnAnnouncement(const Request& request, Tick now);
+  [[nodiscard]] bool KnowsBetterPriority() const;
+  bool InsistsOnPriority(const Request& request, Tick now);
+  void OnAnnouncement(const Request& request);
   Result<void> OnVoteRequest(Context& ctx, const Request& request, Reply& reply);
   Result<void> OnFollowerRequest(Context& ctx, const Request& request, Reply& reply);
 
@@ -81,6 +103,10 @@ class ElectedMode : public Mode, protected LeaderRules {
   std::string leader_address_;  // as announced by the leader
   // The term whose leader has told this member to campaign at once (DLEDGER-17).
   std::optional<int64_t> transferred_term_;
+  std::optional<Takeover> takeover_;  // It waits for the role loop.
+  std::string last_leader_;           // of those that this member has followed
+  // ROLE-5: the term in which this member has first refused a pre-vote for its priority, and when.
+  std::optional<std::pair<int64_t, Tick>> insists_since_;
 };
 
 }  // namespace rmq::ha

@@ -56,7 +56,7 @@ void ElectionState::Stop() {
 
 raft::LogEnd ElectionState::OwnLogEnd() const {
   const int64_t offset = node_.log.written().value;
-  if (node_.state.epochs.empty()) return {.offset = offset};
+  if (node_.state.epochs.empty()) return {.term = node_.term_without_epochs, .offset = offset};
   const Epoch& last = node_.state.epochs.back();
   return {.term = last.term, .epoch = last.number, .offset = offset};
 }

@@ -8,12 +8,27 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "raft/configuration.h"
 #include "raft/log_end.h"
 
 namespace rmq::ha {
+
+// Controller mode: where a switch or a takeover has put the replica group (SITE-21).
+struct Home {
+  // The members of this site may lead, and no others. Empty: asyncLearner decides that.
+  std::string site;
+  int64_t first_term = 0;  // The controllers' in-sync sets of earlier terms do not count.
+  bool operator==(const Home&) const = default;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("firstTerm", first_term);
+    v.Field("site", site);
+  }
+};
 
 // A range of the log that one master wrote under one configuration. It may be empty.
 struct Epoch {
@@ -27,6 +42,7 @@ struct Epoch {
   // DLedger only. Set in the oldest retained epoch and in each epoch that changes the
   // configuration.
   std::optional<raft::Configuration> configuration;
+  std::optional<Home> home;  // Each epoch passes it on.
   bool operator==(const Epoch&) const = default;
 
   template <typename V>
@@ -34,11 +50,19 @@ struct Epoch {
     v.Field("afterLoss", after_loss);
     v.Field("begin", begin);
     v.Field("groupId", group_id);
+    v.Field("home", home);
     v.Field("id", id);
     v.Field("members", configuration);
     v.Field("number", number);
     v.Field("term", term);
   }
+};
+
+// What sets a new epoch apart from the one before it.
+struct EpochChange {
+  std::optional<raft::Configuration> configuration;
+  std::optional<Home> home;
+  int64_t skipped_numbers = 0;
 };
 
 // The id of the group's first epoch, which each later epoch passes on (HA-60). 0 without epochs.

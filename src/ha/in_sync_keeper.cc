@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "ha/mode.h"
 
 namespace rmq::ha {
 namespace {
@@ -74,7 +75,9 @@ Result<void> InSyncKeeper::Keep(Context& ctx, Leadership& leadership) {
       controllers_.Hurry();
     }
     raft::Ids members = ChooseMembers(leadership, laggards, now);
-    const bool is_due = members != tracker_.newest() || tracker_.NeedsEpoch(controllers_.ids());
+    std::optional<Home> home = serves_ ? home_.NextHome(leadership) : std::nullopt;
+    const bool is_due =
+        members != tracker_.newest() || tracker_.NeedsEpoch(controllers_.ids()) || home.has_value();
     // CONTROLLER-10: a change that can't be confirmed would only add to what commits need.
     if (is_due && !leadership.is_transferring() && controllers_.MajorityAnswers(now)) {
       RMQ_SOMETIMES("ha: a set changes again before it is confirmed", tracker_.is_changing());
@@ -82,7 +85,8 @@ Result<void> InSyncKeeper::Keep(Context& ctx, Leadership& leadership) {
       tracker_.Propose(std::move(members));
       ApplyTracker();
       RMQ_ASSERT(std::ranges::includes(tracker_.Required(), tracker_.confirmed()));  // CONTROLLER-5
-      RMQ_TRY(leadership.BeginEpoch(ctx, std::nullopt));
+      if (home.has_value()) home_.OnChange();
+      RMQ_TRY(leadership.BeginEpoch(ctx, {.home = std::move(home)}));
       tracker_.OnEpochBegun(node_.history().last().number);
       controllers_.Hurry();
     }
@@ -144,7 +148,11 @@ raft::Ids InSyncKeeper::ChooseMembers(const Leadership& leadership, const raft::
   raft::Ids members = tracker_.newest();
   if (tracker_.has_confirmed_term() && now - changed_at_ >= kPauseBeforeAddition) {
     for (const std::string& id : leadership.Progress(now).ready) {
-      if (id == node_.identity.member || node_.replicas.all().at(id).member.is_learner) continue;
+      if (id == node_.identity.member) continue;
+      const RosterEntry& member = node_.replicas.all().at(id).member;
+      if (node_.mode->IsLearner(member)) continue;
+      // SITE-23: a member with other controllers could be elected without regard to this set.
+      if (member.site != node_.options.zone && !controllers_.MajorityHears(id, now)) continue;
       const nanoseconds lag = now - followers_.at(id).caught_up_at;
       const bool is_needed = members.size() < least_members();
       if (lag < MaxLag(node_.options) / 2 && (is_needed || !leadership.HasPoorDisk(id))) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "ha/controllers.h"
+#include "ha/home_keeper.h"
 #include "ha/leadership.h"
 #include "raft/in_sync_tracker.h"
 
@@ -23,6 +24,8 @@ class InSyncKeeper final : private Controllers::Leader {
   Result<void> Run(Context& ctx, Leadership& leadership);
 
   [[nodiscard]] const raft::InSyncTracker& tracker() const { return tracker_; }
+  HomeKeeper& home() { return home_; }
+  [[nodiscard]] const HomeKeeper& home() const { return home_; }
   // Whether a commit needs a member that is gone or lags.
   [[nodiscard]] bool waits_for_member() const { return waits_for_member_; }
   [[nodiscard]] size_t least_members() const;
@@ -50,6 +53,7 @@ class InSyncKeeper final : private Controllers::Leader {
   Node& node_;
   Controllers& controllers_;
   raft::InSyncTracker tracker_;
+  HomeKeeper home_{node_, controllers_, tracker_};
   std::map<std::string, Follower> followers_;
   Tick changed_at_;  // of the last proposal
   bool serves_ = false;

@@ -21,6 +21,8 @@ constexpr seconds kTimeToCompareDisks{2};
 // DLEDGER-20. Members notice the loss or the return of a NameServer several seconds apart.
 constexpr seconds kTimeToRegister{10};
 constexpr int64_t kMaxReadyLagBytes = 1 << 20;
+// SITE-20. Under load, the bytes on their way to another site may always be more than that.
+constexpr milliseconds kMaxReadyLagOfOtherSite{500};
 
 }  // namespace
 
@@ -199,14 +201,14 @@ bool Leadership::IsFitToSucceed(const std::string& id, const raft::Ids& ready) c
 }
 
 // DLEDGER-17. Of the ready members, those that clients can find come first. Among them it is the
-// preferred leader, or else the one with the longest log.
+// preferred leader, or else the one with the best priority, and then with the longest log.
 std::optional<raft::Peer> Leadership::ChooseSuccessor(Tick now) const {
   const raft::Ids ready = Progress(now).ready;
   const std::string preferred = rules_.PreferredLeader(nanoseconds::max());
   const auto merit = [&](const raft::Peer& candidate) {
     const Replicas::Replica& replica = node_.replicas.all().at(candidate.id);
     return std::tuple(replica.is_registered.value_or(true), candidate.id == preferred,
-                      replica.end.value);
+                      -int64_t{replica.member.priority}, replica.end.value);
   };
   std::optional<raft::Peer> successor;
   for (const raft::Peer& peer : rules_.Followers()) {
@@ -228,6 +230,7 @@ std::string Leadership::ReasonToTransferLeadership(Tick now) const {
     return "a write to its disk hangs";
   const std::optional<raft::Peer> successor = ChooseSuccessor(now);
   if (!successor.has_value()) return {};
+  if (rules_.IsLeavingSite()) return "it transfers leadership to another site for switchSite";
   if (node_.is_stopping) return "it was told to stop";
   const std::optional<bool> is_registered = node_.replicas.all().at(successor->id).is_registered;
   if (is_registered == true && now - unregistered_since_.value_or(now) >= kTimeToRegister) {
@@ -297,14 +300,13 @@ void Leadership::Serve() {
   node_.role_sessions.Assign({.term = node_.state.term});
 }
 
-Result<void> Leadership::BeginEpoch(Context& ctx,
-                                    std::optional<raft::Configuration> configuration) {
+Result<void> Leadership::BeginEpoch(Context& ctx, EpochChange change) {
   // Replication pauses during the sync in Node::BeginEpoch. Syncing first keeps that pause short.
   RMQ_TRY(node_.store.Sync(ctx));
   if (!node_.leads) return Fail(ErrorCode::kUnavailable, "it has stepped down");
   RMQ_ASSERT(!node_.reconfiguring_since.has_value());  // One change at a time.
   node_.reconfiguring_since = ctx.Now();
-  const Result<void> begun = node_.BeginEpoch(ctx, std::move(configuration));
+  const Result<void> begun = node_.BeginEpoch(ctx, std::move(change));
   node_.reconfiguring_since.reset();
   RMQ_TRY(begun);
   node_.replicas.BeginEpoch(rules_.Quorum());
@@ -333,9 +335,13 @@ raft::Progress Leadership::Progress(Tick now) const {
   raft::Progress progress{.leader = node_.identity.member, .ready = {node_.identity.member}};
   for (const auto& [id, replica] : node_.replicas.all()) {
     if (now - replica.heard >= kLeaderLease) continue;
+    const bool keeps_up =
+        node_.log.held() - replica.end < kMaxReadyLagBytes ||
+        (replica.member.site != node_.options.zone &&
+         now - replica.clock.complete_at().value_or(Tick{}) < kMaxReadyLagOfOtherSite);
     if (!replica.in_epoch) {
       progress.behind.insert(id);
-    } else if (replica.log_intact && node_.log.held() - replica.end < kMaxReadyLagBytes) {
+    } else if (replica.log_intact && keeps_up) {
       progress.ready.insert(id);
     }
   }

@@ -42,6 +42,8 @@ class LeaderRules {
   virtual std::string PreferredLeader(nanoseconds led_for) const = 0;
   // The reason for a transfer to that member. It names the operator's setting or command.
   [[nodiscard]] virtual std::string ReasonToPrefer() const = 0;
+  // Whether the leader is to hand over to another site as soon as it has a successor there.
+  [[nodiscard]] virtual bool IsLeavingSite() const { return false; }
   // Empty unless the mode needs another leader.
   virtual std::string ReasonToTransfer(const raft::Progress& progress) const = 0;
   // Calls Leadership::Serve, and changes the write quorum. Always returns an error.
@@ -62,7 +64,7 @@ class Leadership {
   void Serve();
   // Begins an epoch within the term, whose write quorum is then LeaderRules::Quorum (DLEDGER-13).
   // After a failure the node must step down before anything suspends.
-  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration);
+  Result<void> BeginEpoch(Context& ctx, EpochChange change);
 
   void OnFetch(const std::string& member, Tick now) { last_heard_[member] = now; }
   // These two include the leader. A member counts as heard when the leader first calls it.

@@ -11,6 +11,7 @@
 #include "ha/log_server.h"
 #include "ha/mode.h"
 #include "ha/safety_net.h"
+#include "raft/generation.h"
 #include "runtime/log_event.h"
 #include "wire/json_bean.h"
 
@@ -105,7 +106,9 @@ size_t LogCopier::FetchesToKeepInFlight(const Request& request) const {
 
 Result<Reply> LogCopier::Fetch(Context& ctx, Request request) {
   const size_t wanted = FetchesToKeepInFlight(request);
-  if (!request.in_epoch || (wanted == 1 && in_flight_ == 0)) return Call(ctx, request);
+  // A snapshot may have to follow, and its request would wait for each fetch in flight.
+  const bool may_pipeline = request.in_epoch && has_state_;
+  if (!may_pipeline || (wanted == 1 && in_flight_ == 0)) return Call(ctx, request);
   RMQ_SOMETIMES("ha: a far replica pipelines its fetches", is_far_);
   RMQ_SOMETIMES("ha: a near replica that lags pipelines its fetches", !is_far_);
   request.pipelined = true;
@@ -214,6 +217,11 @@ Result<CommonPrefix> LogCopier::CompareWithoutEpochs(Context& ctx, const History
                 fmt::format("its log (from {} on) is unrelated to this one ({} to {}); {}",
                             other.begin, own.begin, own.end, kKeepBothStoresAdvice));
   };
+  // SITE-14: retention has removed the epoch at which the takeover has parted the two logs.
+  if (raft::GenerationOf(own.last().term) < raft::GenerationOf(other.last().term) &&
+      !own.epochs.empty() && GroupIdOf(own.epochs) == GroupIdOf(other.epochs)) {
+    return CommonPrefix{.epoch_count = 0, .end = 0};
+  }
   if (end > other.end) return unrelated();
   const int64_t from = std::max({own.begin, other.begin, end - kComparedBytes});
   if (from < end) {
@@ -244,6 +252,7 @@ Result<void> LogCopier::Truncate(Context& ctx, const CommonPrefix& common) {
   RMQ_TRY(node_.host.LogWillBeCut(ctx));
   RMQ_ASSERT(!node_.leads);  // A master only appends to its log.
   RMQ_ASSERT(node_.truncation_count % 2 == 0);
+  node_.copy_clock = {};
   ++node_.truncation_count;
   const Result<void> truncated = node_.store.TruncateTo(ctx, CommitLogOffset{common.end});
   ++node_.truncation_count;
@@ -345,6 +354,7 @@ Result<void> LogCopier::Step(Context& ctx) {
     committed_at_source_ = std::min(reply.committed, node_.log.written().value);
     node_.commit_mark.Raise(node_.state.epochs, committed_at_source_);
   }
+  node_.copy_clock.Record(ctx.Now(), CommitLogOffset{reply.log.end}, node_.log.written());
   FollowExpiry(reply.log);
   LogProgress(ctx.Now());
   return {};

@@ -208,7 +208,7 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
       std::erase_if(node_.state.roster, [&](const RosterEntry& entry) { return entry.id == ip; });
     }
     AddToRoster(node_.state.roster, *connection.member);
-    AddToRoster(node_.state.roster, node_.Introduce().member);
+    AddToRoster(node_.state.roster, node_.OwnEntry());
     node_.ChooseLogFormat(mode_.ExpectedReplicas());
   }
   if (request.notes.has_value()) connection.notes = std::make_shared<MemberNotes>(*request.notes);

@@ -96,6 +96,21 @@ class Mode {
   // Called when brokerRole has changed.
   virtual void RoleChanged() {}
 
+  // --- sites, in the modes that elect (spec/ha/sites.md) ---
+  // Whether `member` may lead, or is about to become one that may.
+  [[nodiscard]] virtual bool BelongsToHome(const RosterEntry& member) const {
+    return !IsLearner(member);
+  }
+  // What keeps this member from its part in a switch to `site`. Empty: nothing of this mode.
+  [[nodiscard]] virtual std::string ObstacleToSwitch(const std::string& /*site*/) const {
+    return {};
+  }
+  // These two REQUIRE that this member leads.
+  virtual void BeginSwitch(const std::string& /*site*/) {}
+  [[nodiscard]] virtual bool IsSwitching() const { return false; }
+  // Makes one attempt to begin a generation at this member's site, with these `members` of it.
+  virtual void BeginTakeover(const raft::Ids& /*members*/) {}
+
   // --- for haStatus (HA-73) ---
   // Whether no commit and no election needs this member.
   [[nodiscard]] virtual bool IsLearner(const RosterEntry& member) const {

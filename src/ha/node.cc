@@ -10,6 +10,8 @@
 #include "ha/election_state.h"
 #include "ha/mode.h"
 #include "ha/replica_file.h"
+#include "ha/sites.h"
+#include "raft/generation.h"
 #include "runtime/log_event.h"
 
 namespace rmq::ha {
@@ -24,6 +26,7 @@ void MoveTo(const Place& place, ReplicaState& state) {
   state.members.clear();
   for (RosterEntry& entry : state.roster) {
     entry.address = entry.address == state.place.address ? place.address : std::string();
+    entry.ha_address.clear();
   }
   state.place = place;
 }
@@ -117,17 +120,18 @@ History Node::history() const {
   return {.epochs = state.epochs, .begin = log.begin().value, .end = log.offered().value};
 }
 
-Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration,
-                              int64_t skipped_numbers) {
+Result<void> Node::BeginEpoch(Context& ctx, EpochChange change) {
+  if (!change.home.has_value()) change.home = history().last().home;
   const auto drawn = runtime.random().Draw("ha: epoch", StableHash(identity.member), 1ULL << 52);
   const int64_t id = static_cast<int64_t>(drawn) + 1;
   const Epoch epoch{.term = state.term,
-                    .number = history().last().number + 1 + skipped_numbers,
+                    .number = history().last().number + 1 + change.skipped_numbers,
                     .id = id,
                     .begin = log.offered().value,
                     .group_id = state.epochs.empty() ? id : GroupIdOf(state.epochs),
                     .after_loss = !leads && integrity.unrecorded_loss().has_value(),
-                    .configuration = std::move(configuration)};
+                    .configuration = std::move(change.configuration),
+                    .home = std::move(change.home)};
   RMQ_ASSERT(epoch.begin >= history().last().begin);
   RMQ_SIM_ASSERT(epoch.term >= history().last().term);
   RMQ_TRY(log.AwaitOfferedWritten(ctx));
@@ -200,17 +204,30 @@ void Node::ChooseLogFormat(const Roster& expected) {
   log.SetFormat(format);
 }
 
-Sender Node::Introduce() const {
+RosterEntry Node::OwnEntry() const {
   RosterEntry member{.id = fmt::to_string(identity.broker_id),
                      .broker_id = identity.broker_id,
                      .address = identity.place.address,
                      .log_format = options.max_log_format,
-                     .seen = {.started = state.starts.current()}};
+                     .seen = {.started = state.starts.current()},
+                     .site = options.zone,
+                     .generation = raft::GenerationOf(state.term),
+                     .priority = options.election_priority};
   mode->Introduce(member);
+  return member;
+}
+
+Sender Node::Introduce() const {
   return {.cluster = identity.place.cluster,
           .group_id = GroupIdOf(state.epochs),
-          .member = std::move(member),
+          .member = OwnEntry(),
           .roster = state.roster};
+}
+
+bool Node::Follows(const RosterEntry& member) const {
+  return std::ranges::any_of(replicas.all(), [&](const auto& named) {
+    return named.second.member.id == member.id && !named.second.IsSilent(runtime.clock().Now());
+  });
 }
 
 bool Node::IsForeign(int64_t group_id) const {
@@ -267,6 +284,7 @@ store::Pin Node::OldestNeeded() const {
   using enum store::Pin::Holder;
   store::Pin oldest = leads ? store::Pin{} : store::Pin{.from = source_begin, .holder = kMaster};
   for (const auto& [name, replica] : replicas.all()) {
+    if (IsFar(*this, replica.member)) continue;  // SITE-3
     oldest =
         store::Older(oldest, {.from = replica.end, .holder = kReplica, .name = replica.member.id});
   }

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "ha/catch_up_clock.h"
 #include "ha/commit_mark.h"
 #include "ha/epochs.h"
 #include "ha/link.h"
@@ -217,11 +218,10 @@ class Node {
   Result<void> SaveRoster(Context& ctx);
 
   History history() const;
-  // Durably begins an epoch in state.term at the end of the log. Pass `configuration` if the epoch
-  // changes it. The first epoch of a leader is marked if its log has an unrecorded loss. After a
-  // failure the epoch may be in `state` but not on disk.
-  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration = {},
-                          int64_t skipped_numbers = 0);
+  // Durably begins an epoch in state.term at the end of the log. The first epoch of a leader is
+  // marked if its log has an unrecorded loss. After a failure the epoch may be in `state` but not
+  // on disk.
+  Result<void> BeginEpoch(Context& ctx, EpochChange change = {});
 
   // A leader raises `commit_mark` to the end of its commits.
   void NoteCommits();
@@ -235,7 +235,10 @@ class Node {
   // HA-38: new records get the newest format that this node and its `expected` replicas read.
   void ChooseLogFormat(const Roster& expected);
   // This node, in its present role.
+  RosterEntry OwnEntry() const;
   Sender Introduce() const;
+  // Whether this node is the master, and `member` is connected to it and not silent.
+  [[nodiscard]] bool Follows(const RosterEntry& member) const;
   // Whether both logs have epochs, and are of different groups (HA-60).
   bool IsForeign(int64_t group_id) const;
   // Returns a request with this node's group, name and term.
@@ -284,6 +287,9 @@ class Node {
   std::optional<Tick> reconfiguring_since;
   // It has stepped down. The next master may have taken over its state id (META-8).
   bool needs_snapshot = false;
+  // A log without epochs counts as one of this term. A store that an operator has reset can then
+  // lead in the generation of its tables (SITE-11).
+  int64_t term_without_epochs = 0;
   bool is_matching = false;  // The log may have been cut, and lacks the source's epochs so far.
   uint64_t truncation_count = 0;  // odd while the log is being truncated
 
@@ -303,6 +309,7 @@ class Node {
   };
   std::optional<Source> source;
   TransferRate copy_rate;
+  CatchUpClock copy_clock;
   CommitLogOffset source_begin;  // where the log of the last source begins
 
  private:

@@ -238,7 +238,7 @@ Result<void> OperatorMode::PrepareToLead(Context& ctx) {
 
 Result<void> OperatorMode::BeginFirstEpoch(Context& ctx) {
   if (node_.state.epochs.empty() && node_.state.term == 0) return node_.Save(ctx);
-  RMQ_TRY(node_.BeginEpoch(ctx, {}, skipped_numbers_));
+  RMQ_TRY(node_.BeginEpoch(ctx, {.skipped_numbers = skipped_numbers_}));
   skipped_numbers_ = 0;
   return {};
 }

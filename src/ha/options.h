@@ -18,6 +18,8 @@ namespace rmq::ha {
 inline constexpr std::string_view kAsyncMaster = "ASYNC_MASTER";
 inline constexpr std::string_view kSyncMaster = "SYNC_MASTER";
 inline constexpr std::string_view kSlave = "SLAVE";
+// As at Apache, a lower number is a higher priority in elections.
+inline constexpr int32_t kLowestPriority = INT32_MAX;
 
 // What happens to a peer on the HA port that does not prove the secret (HA-93).
 enum class Enforcement : uint8_t {
@@ -59,6 +61,9 @@ struct Options {
   std::string apache_epoch_file;     // storePathEpochFile
   std::string apache_identity_file;  // storePathBrokerIdentity
   int64_t max_lag_ms = 2000;         // haMaxTimeSlaveNotCatchup
+
+  std::string zone;  // The member's site. It is empty if the member has none.
+  int32_t election_priority = kLowestPriority;  // brokerElectionPriority
 
   // Authentication on the HA port. These don't change while the broker runs.
   std::string secret;  // Proved to each peer that can check it. Empty: there is no challenge.

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "ha/copy_gap.h"
+#include "ha/sites.h"
 #include "runtime/log_event.h"
 
 namespace rmq::ha {
@@ -29,23 +31,40 @@ void ReplicaWatch::Run(Context& ctx) {
     Review(ctx.Now());
     LogDifferences(ctx.Now());
     node_.ChooseLogFormat(mode_.ExpectedReplicas());
+    for (const RosterEntry& member : mode_.ExpectedReplicas()) {
+      if (node_.leads && IsFar(node_, member)) MeasureLag(ctx, member);
+    }
     // After a failure the next turn saves the roster.
     static_cast<void>(node_.SaveRoster(ctx));
     if (!ctx.SleepFor(kReviewInterval).has_value()) return;
   }
 }
 
-bool ReplicaWatch::IsPresent(const std::string& id, Tick now) const {
-  return std::ranges::any_of(node_.replicas.all(), [&](const auto& named) {
-    return named.second.member.id == id && !named.second.IsSilent(now);
-  });
+// SITE-4. After a failed read the last figure stays.
+void ReplicaWatch::MeasureLag(Context& ctx, const RosterEntry& member) {
+  const std::optional<int64_t> end = KnownEndOf(node_, member.name());
+  const Result<milliseconds> age =
+      end.has_value() ? AgeOfLogFrom(ctx, node_, *end) : milliseconds(0);
+  const auto seen = seen_.find(member.id);
+  if (seen == seen_.end() || !age.has_value()) return;
+  seen->second.lag =
+      end.has_value()
+          ? *age
+          : std::chrono::duration_cast<milliseconds>(ctx.Now() - seen->second.last_present);
+}
+
+std::optional<wire::FarReplica> ReplicaWatch::DescribeFar(const RosterEntry& member) const {
+  if (!node_.leads || !IsFar(node_, member)) return std::nullopt;
+  const auto seen = seen_.find(member.id);
+  return wire::FarReplica{.lag_millis = seen == seen_.end() ? 0 : seen->second.lag.count(),
+                          .site = member.site};
 }
 
 std::vector<ReplicaWatch::Missing> ReplicaWatch::FindMissing(Tick now) const {
   std::vector<Missing> missing;
   if (!node_.leads) return missing;
   for (RosterEntry& member : mode_.ExpectedReplicas()) {
-    if (IsPresent(member.id, now)) continue;
+    if (node_.Follows(member)) continue;
     const auto seen = seen_.find(member.id);
     const nanoseconds away_for =
         seen == seen_.end() ? nanoseconds(0) : now - seen->second.last_present;
@@ -56,14 +75,14 @@ std::vector<ReplicaWatch::Missing> ReplicaWatch::FindMissing(Tick now) const {
 
 void ReplicaWatch::Review(Tick now) {
   const Roster expected = mode_.ExpectedReplicas();
-  PruneRoster(expected, now);
+  PruneRoster(expected);
   std::erase_if(seen_, [&](const auto& seen) {
     return std::ranges::count(expected, seen.first, &RosterEntry::id) == 0;
   });
   for (const RosterEntry& member : expected) {
     const Seen at_first{.last_present = now, .next_warning = now + kTimeToJoin};
     Seen& seen = seen_.try_emplace(member.id, at_first).first->second;
-    const bool was_present = std::exchange(seen.present, IsPresent(member.id, now));
+    const bool was_present = std::exchange(seen.present, node_.Follows(member));
     if (seen.present) {
       seen.last_present = seen.next_warning = now;
       if (was_present) continue;
@@ -111,9 +130,9 @@ void ReplicaWatch::LogDifferences(Tick now) {
 }
 
 // Drops the members that an operator has removed.
-void ReplicaWatch::PruneRoster(const Roster& expected, Tick now) {
+void ReplicaWatch::PruneRoster(const Roster& expected) {
   std::erase_if(node_.state.roster, [&](const RosterEntry& entry) {
-    return entry.address != node_.identity.place.address && !IsPresent(entry.id, now) &&
+    return entry.address != node_.identity.place.address && !node_.Follows(entry) &&
            std::ranges::count(expected, entry.id, &RosterEntry::id) == 0;
   });
 }

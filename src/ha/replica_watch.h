@@ -1,8 +1,10 @@
 // ReplicaWatch compares the replicas that follow a master with those that it should have, and logs
-// each one that comes or goes (HA-71). One fiber runs it; any fiber of that executor may ask it.
+// each one that comes or goes (HA-71). It also measures the lag of far replicas (SITE-4). One fiber
+// runs it; any fiber of that executor may ask it.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,18 +28,21 @@ class ReplicaWatch {
   [[nodiscard]] std::vector<Missing> FindMissing(Tick now) const;
   // A sentence for each shared setting in which a replica differs from this master.
   [[nodiscard]] std::vector<std::string> FindDifferences() const;
+  // Empty unless the node is the master and `member` is a learner at another site.
+  [[nodiscard]] std::optional<wire::FarReplica> DescribeFar(const RosterEntry& member) const;
 
  private:
   struct Seen {
     Tick last_present;  // or when this master began to expect it
     bool present = false;
     Tick next_warning;
+    milliseconds lag{};  // of a far replica
   };
 
-  [[nodiscard]] bool IsPresent(const std::string& id, Tick now) const;
+  void MeasureLag(Context& ctx, const RosterEntry& member);
   void Review(Tick now);
   void LogDifferences(Tick now);
-  void PruneRoster(const Roster& expected, Tick now);
+  void PruneRoster(const Roster& expected);
 
   Node& node_;
   const Mode& mode_;

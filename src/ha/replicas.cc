@@ -84,6 +84,7 @@ void Replicas::Report(const std::string& name, const Replica& replica) {
   Replica& known = replicas_[name];
   if (known.link > replica.link) return;
   const TransferRate rate = known.rate;
+  const CatchUpClock clock = known.clock;
   const CommitLogOffset catch_up_end =
       is_new || known.link < replica.link ? log_.held() : known.catch_up_end;
   RMQ_ASSERT(replica.end <= log_.offered());
@@ -91,6 +92,8 @@ void Replicas::Report(const std::string& name, const Replica& replica) {
   known.catch_up_end = catch_up_end;
   known.rate = rate;
   known.rate.Record(replica.heard, replica.end);
+  known.clock = clock;
+  known.clock.Record(replica.heard, log_.held(), replica.end);
   Update();
 }
 

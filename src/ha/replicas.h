@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/endpoint.h"
+#include "ha/catch_up_clock.h"
 #include "ha/link.h"
 #include "ha/options.h"
 #include "ha/roster.h"
@@ -49,6 +50,7 @@ class Replicas {
     std::shared_ptr<const MemberNotes> notes;  // Null at releases up to 0.4.
     Tick heard;
     TransferRate rate = {};             // maintained by Report
+    CatchUpClock clock = {};            // likewise
     CommitLogOffset catch_up_end = {};  // likewise: the master's end at its first report on `link`
 
     // Its connection is open, but it is frozen or cut off.

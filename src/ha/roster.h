@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ha/options.h"
 #include "raft/appointment.h"
 #include "raft/sighting.h"
 #include "store/store_options.h"
@@ -26,8 +27,15 @@ struct RosterEntry {
   std::string store_id;
   bool is_learner = false;
   raft::Sighting seen;  // ROLE-10
+  std::string site;
+  int64_t generation = 0;  // in which it has last connected
+  int32_t priority = kLowestPriority;
+  // Only in controller mode with sites, where the controllers do not hear all members.
+  std::string ha_address;
   bool operator==(const RosterEntry&) const = default;
 
+  // The name by which an elected leader and the other voters know the member.
+  [[nodiscard]] const std::string& name() const { return store_id.empty() ? id : store_id; }
   // "n2 at 10.0.0.3:10911"
   [[nodiscard]] std::string Describe() const;
 
@@ -35,10 +43,14 @@ struct RosterEntry {
   void Fields(V& v) {
     v.Field("address", address);
     v.Field("brokerId", broker_id);
+    v.Field("generation", generation);
+    v.Field("haAddress", ha_address);
     v.Field("id", id);
     v.Field("learner", is_learner);
     v.Field("logFormat", log_format);
+    v.Field("priority", priority);
     v.Field("seen", seen);
+    v.Field("site", site);
     v.Field("storeId", store_id);
   }
 };

@@ -8,6 +8,8 @@
 #include <string>
 
 #include "ha/safety_net.h"
+#include "ha/sites.h"
+#include "raft/generation.h"
 
 namespace rmq::ha {
 namespace {
@@ -28,7 +30,8 @@ std::optional<std::string> FindHandicap(const Node& node, const Mode& mode,
   return mode.HandicapOf(replica.member);
 }
 
-void AddReplicas(const Node& node, const Mode& mode, Tick now, wire::HaRuntimeInfo& info) {
+void AddReplicas(const Node& node, const Mode& mode, const ReplicaWatch& watch, Tick now,
+                 wire::HaRuntimeInfo& info) {
   for (const auto& [name, replica] : node.replicas.all()) {
     if (replica.IsSilent(now)) continue;
     const bool in_sync = node.replicas.IsInSync(replica);
@@ -37,6 +40,7 @@ void AddReplicas(const Node& node, const Mode& mode, Tick now, wire::HaRuntimeIn
         {.addr = replica.java ? replica.peer.ToString() : replica.member.address,
          .catching_up = OnlyIfSet(node.replicas.IsCatchingUp(replica)),
          .diff = node.log.written() - replica.end,
+         .far = watch.DescribeFar(replica.member),
          .handicap = FindHandicap(node, mode, replica),
          .in_sync = in_sync,
          .learner = OnlyIfSet(mode.IsLearner(replica.member)),
@@ -90,10 +94,11 @@ wire::HaRuntimeInfo StatusOf(const Node& node, const Mode& mode, const ReplicaWa
                                       .away_millis = away_for / milliseconds(1),
                                       .broker_id = member.broker_id,
                                       .disk_full = OnlyIfSet(node.HasFullDisk(member.id, now)),
+                                      .far = watch.DescribeFar(member),
                                       .learner = OnlyIfSet(mode.IsLearner(member)),
                                       .replica_id = member.id});
   }
-  AddReplicas(node, mode, now, info);
+  AddReplicas(node, mode, watch, now, info);
   if (node.leads) {
     info.master_commit_log_max_offset = node.log.written().value;
     info.min_copies = static_cast<int32_t>(node.replicas.FewestNeeded()) + 1;
@@ -104,6 +109,11 @@ wire::HaRuntimeInfo StatusOf(const Node& node, const Mode& mode, const ReplicaWa
   std::vector<std::string> warnings = watch.FindDifferences();
   std::ranges::move(node.twins.Recent(now), std::back_inserter(warnings));
   if (!warnings.empty()) info.warnings = std::move(warnings);
+  if (!node.options.zone.empty()) {
+    info.site = node.options.zone;
+    if (std::string home = HomeOf(node); !home.empty()) info.home = std::move(home);
+    info.generation = raft::GenerationOf(node.state.term);
+  }
   mode.AddToStatus(info);
   return info;
 }

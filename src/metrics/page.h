@@ -35,10 +35,10 @@ class Family {
     labels_.push_back(std::move(labels));
     values_.push_back(value);
   }
-  // The only series of a gauge or a counter, in seconds.
-  void AddSeconds(nanoseconds time) {
+  // Of a gauge or a counter in seconds. REQUIRES: all its series are added this way.
+  void AddSeconds(nanoseconds time, std::string labels = {}) {
     divisor_ = nanoseconds(seconds(1)).count();
-    Add(time.count());
+    Add(time.count(), std::move(labels));
   }
   // Of a histogram, whose values are divided by `divisor`. REQUIRES: all series are alike in both.
   template <int64_t... kUpper>

@@ -7,7 +7,7 @@ rmq_library(NAME namesrv
     route_table.cc
     name_server_guard.cc
     vanished_groups.cc
-  DEPS rmq::config rmq::remoting rmq::metrics)
+  DEPS rmq::config rmq::remoting rmq::metrics rmq::raft)
 
 rmq_test(NAME namesrv_test
   SRCS

@@ -9,6 +9,7 @@
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "base/text.h"
+#include "raft/generation.h"
 #include "wire/name_rules.h"
 
 namespace rmq::namesrv {
@@ -33,6 +34,7 @@ int64_t MinId(const BrokerData& group) {
 // Two brokers claim one id: the one that was master more recently is right (NS-5).
 bool RouteTable::IsNewerAtSameId(const Registration& registration, const BrokerData* group) const {
   if (group == nullptr) return false;
+  if (IsOfEarlierGeneration(registration, *group)) return true;
   const auto holder = group->broker_addrs.find(registration.broker_id);
   if (holder == group->broker_addrs.end() || holder->second == registration.broker.address) {
     return false;
@@ -40,6 +42,19 @@ bool RouteTable::IsNewerAtSameId(const Registration& registration, const BrokerD
   const auto live = live_.find({registration.broker.cluster, holder->second});
   return live != live_.end() &&
          live->second.data_version.state_version > registration.topics.data_version.state_version;
+}
+
+// SITE-17: a master of the old site must not get into the routes while the new site elects.
+bool RouteTable::IsOfEarlierGeneration(const Registration& registration,
+                                       const BrokerData& group) const {
+  if (registration.broker_id != kMasterId) return false;
+  const int64_t generation = raft::GenerationOf(registration.topics.data_version.state_version);
+  return std::ranges::any_of(group.broker_addrs, [&](const auto& member) {
+    const wire::DataVersion* version =
+        FindDataVersion({registration.broker.cluster, member.second});
+    return version != nullptr && member.second != registration.broker.address &&
+           raft::GenerationOf(version->state_version) > generation;
+  });
 }
 
 // NS-29. A broker that has restarted may have lost versions, so only those of one connection are
@@ -101,7 +116,10 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   group.cluster = broker.cluster;
   group.broker_name = registration.broker_name;
   group.enable_acting_master = registration.enable_acting_master.value_or(false);
-  group.zone_name = registration.zone_name;
+  // SITE-1: a replica at another site does not move the group to its zone.
+  if (id == kMasterId || !group.broker_addrs.contains(kMasterId)) {
+    group.zone_name = registration.zone_name;
+  }
 
   const bool below_all = !group.broker_addrs.empty() && id < MinId(group);
   // An address is one member: a slave that became the master leaves its old id.

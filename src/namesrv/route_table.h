@@ -159,6 +159,7 @@ class RouteTable {
   using QueuesByBroker = std::map<std::string, wire::QueueData, std::less<>>;
 
   bool IsNewerAtSameId(const Registration& registration, const wire::BrokerData* group) const;
+  bool IsOfEarlierGeneration(const Registration& registration, const wire::BrokerData& group) const;
   bool IsOlderTable(const Registration& registration) const;
   std::string RivalMaster(const Registration& registration, const wire::BrokerData& group) const;
   void ForgetOtherName(const BrokerAddress& broker, std::string_view broker_name);

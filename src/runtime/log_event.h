@@ -28,6 +28,7 @@ inline constexpr auto kLogEventIds = std::to_array<std::string_view>({
     "ha.master-fenced",
     "ha.replica-file-differs",
     "ha.settings-differ",
+    "ha.site-takes-over",
     "ha.store-went-back",
     "store.append-failed",
     "store.checksummed-copy-rewritten",

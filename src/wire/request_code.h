@@ -186,6 +186,9 @@ namespace rmq::wire {
   X(kRecover, 9502, RECOVER) \
   X(kDiscardRecoverable, 9503, DISCARD_RECOVERABLE) \
   X(kListChanges, 9601, LIST_CHANGES) \
+  X(kGetSiteStatus, 9701, GET_SITE_STATUS) \
+  X(kSwitchSite, 9702, SWITCH_SITE) \
+  X(kTakeOverSite, 9703, TAKE_OVER_SITE) \
   X(kPopMessage, 200050, POP_MESSAGE) \
   X(kAckMessage, 200051, ACK_MESSAGE) \
   X(kPeekMessage, 200052, PEEK_MESSAGE) \

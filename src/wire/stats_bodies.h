@@ -144,11 +144,26 @@ struct BrokerStatsData {
   }
 };
 
+// Not Apache's: a learner at another site than the replica group's home (SITE-3).
+struct FarReplica {
+  // The age of the oldest record that it lacks. A takeover would lose about that much.
+  int64_t lag_millis = 0;
+  std::string site;  // empty if it has never connected
+  bool operator==(const FarReplica&) const = default;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("lagMillis", lag_millis);
+    v.Field("site", site);
+  }
+};
+
 struct HaConnectionRuntimeInfo {
   std::string addr;
   // Not Apache's: the replica still lacks a part of the log that the master had when it connected.
   std::optional<bool> catching_up;
   int64_t diff = 0;
+  std::optional<FarReplica> far;
   // Not Apache's: why the replica could not take over from the master, such as "it was told to
   // stop".
   std::optional<std::string> handicap;
@@ -165,6 +180,7 @@ struct HaConnectionRuntimeInfo {
     v.Field("addr", addr);
     v.Field("catchingUp", catching_up);
     v.Field("diff", diff);
+    v.Field("far", far);
     v.Field("handicap", handicap);
     v.Field("inSync", in_sync);
     v.Field("learner", learner);
@@ -201,6 +217,7 @@ struct MissingReplica {
   int64_t away_millis = 0;
   int64_t broker_id = 0;
   std::optional<bool> disk_full;  // It runs, but has no space for copies.
+  std::optional<FarReplica> far;
   std::optional<bool> learner;
   std::string replica_id;
   bool operator==(const MissingReplica&) const = default;
@@ -211,6 +228,7 @@ struct MissingReplica {
     v.Field("awayMillis", away_millis);
     v.Field("brokerId", broker_id);
     v.Field("diskFull", disk_full);
+    v.Field("far", far);
     v.Field("learner", learner);
     v.Field("replicaId", replica_id);
   }
@@ -260,14 +278,21 @@ struct HaRuntimeInfo {
   std::optional<std::vector<std::string>> alarms;
   // Sentences about members that disagree on a setting, or that share one identity.
   std::optional<std::vector<std::string>> warnings;
+  // Only from a broker that has a zone: that zone, the home of its replica group if that has one,
+  // and the generation.
+  std::optional<std::string> site;
+  std::optional<std::string> home;
+  std::optional<int64_t> generation;
   bool operator==(const HaRuntimeInfo&) const = default;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("alarms", alarms);
     v.Field("controllers", controllers);
+    v.Field("generation", generation);
     v.Field("haClientRuntimeInfo", ha_client_runtime_info);
     v.Field("haConnectionInfo", ha_connection_info);
+    v.Field("home", home);
     v.Field("inSyncSlaveNums", in_sync_slave_nums);
     v.Field("master", master);
     v.Field("masterCommitLogMaxOffset", master_commit_log_max_offset);
@@ -275,6 +300,7 @@ struct HaRuntimeInfo {
     v.Field("missingReplicas", missing_replicas);
     v.Field("mode", mode);
     v.Field("pendingChange", pending_change);
+    v.Field("site", site);
     v.Field("stopping", stopping);
     v.Field("waiting", waiting);
     v.Field("warnings", warnings);

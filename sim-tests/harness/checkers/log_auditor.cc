@@ -63,6 +63,7 @@ constexpr auto kCausesOfEvents = std::to_array<CausesOfEvent>({
     // Replicas.
     {"ha.master-fenced", kFailover},
     {"ha.elected-after-loss", kLossAtAMember | kFailedRead},
+    {"ha.site-takes-over", kMistake},
     {"ha.log-copied-anew", kRetention},
     // Alarms (ORACLE-117). Operators delete topics in each seed, which explains
     // broker.topic-deleted. HasCause judges ha.settings-differ by the key that it names.

@@ -255,6 +255,9 @@ wire::RemotingCommand Registration::RegisterRequest(const Encoded& topics) const
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kRegisterBroker, header);
   // BROKER-91. Java's NameServers log an error for a header without it.
   request.ext_fields.Set("haServerAddr", replication_.ha_address());
+  if (const std::string zone = replication_.RegisteredZone(); !zone.empty()) {
+    request.ext_fields.Set("__ZONE_NAME", zone);
+  }
   request.body = topics.body;
   return request;
 }

@@ -14,7 +14,10 @@
 #include "ha/operator_mode.h"
 #include "ha/role_loop.h"
 #include "ha/safety_net.h"
+#include "ha/site_orders.h"
+#include "ha/sites.h"
 #include "ha/status.h"
+#include "raft/generation.h"
 #include "runtime/log_event.h"
 #include "wire/admin_headers.h"
 #include "wire/controller_bodies.h"
@@ -32,6 +35,7 @@ constexpr seconds kMemberTimeout{1};
 constexpr seconds kJavaStatusTimeout{15};
 // ACCESS-54. A skipped term does no harm, but a promotion must not use up the terms.
 constexpr int64_t kMostUnprovenTerms = 1000;
+constexpr size_t kLongestZone = 127;
 
 // Empty without DLedger. REQUIRES: the keys are checked.
 std::vector<raft::Peer> PeersOf(const BrokerConfig& config) {
@@ -99,6 +103,9 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
         fmt::format("{}: {}={}: {}", wrong.place.empty() ? schema.Find(cause)->place : wrong.place,
                     key, wrong.text, why));
   };
+  if (config.ha.zone.size() > kLongestZone) {
+    return refuse("zone", "zone", fmt::format("it is longer than {} bytes", kLongestZone));
+  }
   if (config.ha.controller) {
     const std::string_view on = "enableControllerMode";
     if (config.ha.dledger) return refuse(on, on, "it excludes enableDLegerCommitLog=true");
@@ -151,6 +158,8 @@ Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary) {
   const bool has_leader_elsewhere =
       config_.ha.dledger ? PeersOf(config_).size() > 1 : config_.is_replica();
   RMQ_TRY(node_.Load(ctx, primary, /*starts_as_replica=*/has_leader_elsewhere));
+  node_.term_without_epochs = raft::GenerationOf(metadata_.topics().data_version().state_version) *
+                              raft::kTermsPerGeneration;
   if (config_.ha.dledger) {
     StartDLedger();
   } else if (config_.ha.controller) {
@@ -159,6 +168,7 @@ Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary) {
     mode_ = std::make_unique<ha::OperatorMode>(node_, election_.emplace(node_));
   }
   rewinder_.WhenNoLossIsUnrecorded([this](Context& own) { return ForgetLoss(own); });
+  rewinder_.HoldLossWhile([this] { return ha::AwaitsOldSite(node_); });
   watch_.emplace(node_, *mode_);
   RMQ_TRY(node_.Save(ctx));
   RMQ_TRY(Listen(ctx));
@@ -222,7 +232,13 @@ void Replication::StartDLedger() {
   dledger_ = dledger.get();
   mode_ = std::move(dledger);
   const ha::Membership& membership = dledger_->membership();
-  if (!ha::HaveSameTarget(membership.configuration(), membership.static_configuration())) {
+  // After a move between sites, the file still has the roles with which the replica group began.
+  const bool has_moved =
+      !config_.ha.zone.empty() &&
+      std::ranges::equal(membership.configuration().peers, membership.static_configuration().peers,
+                         {}, &raft::Peer::id, &raft::Peer::id);
+  if (!has_moved &&
+      !ha::HaveSameTarget(membership.configuration(), membership.static_configuration())) {
     RMQ_LOG(node_.runtime.log(), kWarn, "ha",
             "{}: dLegerPeers={} is ignored: the members in this broker's store ({}) take "
             "precedence. Change them with mqadmin updateBrokerConfig at the leader",
@@ -555,6 +571,36 @@ remoting::Answer Replication::Status(remoting::Request& request) {
   return request.OkWithJson(status());
 }
 
+remoting::Answer Replication::SiteStatus(Context& ctx, remoting::Request& request) {
+  wire::SiteQuestion question;
+  if (request.command().body.size() > 0) {
+    RMQ_TRY(question, wire::FromJson<wire::SiteQuestion>(request.command().body));
+  }
+  wire::SiteStatus status = ha::DescribeSites(ctx, node_, *watch_, question);
+  status.waiting = WhyWaiting();
+  return request.OkWithJson(status);
+}
+
+remoting::Answer Replication::SwitchSite(remoting::Request& request) {
+  RMQ_TRY(const auto order, wire::FromJson<wire::SiteOrder>(request.command().body));
+  RMQ_TRY(ha::OrderSwitch(node_, *mode_, order));
+  return request.Ok();
+}
+
+remoting::Answer Replication::TakeOverSite(remoting::Request& request) {
+  RMQ_TRY(const auto order, wire::FromJson<wire::SiteOrder>(request.command().body));
+  RMQ_TRY(ha::OrderTakeover(node_, *mode_, order));
+  return request.Ok();
+}
+
+// Apache's NameServer takes the zone of whichever member has registered last.
+std::string Replication::RegisteredZone() const {
+  if (node_.leads || config_.ha.zone.empty()) return config_.ha.zone;
+  if (node_.master.has_value()) return node_.master->site;
+  const std::string home = ha::HomeOf(node_);
+  return home.empty() ? config_.ha.zone : home;
+}
+
 // CONTROLLER-26: Apache's epochs are our terms.
 int64_t Replication::TermBefore(int64_t term) const {
   int64_t previous = 0;
@@ -574,10 +620,11 @@ remoting::Answer Replication::Epochs(remoting::Request& request) {
                               .max_offset = node_.log.written().value};
   for (const ha::Epoch& epoch : node_.state.epochs) {
     if (!cache.epoch_list.empty()) {
-      if (cache.epoch_list.back().epoch == epoch.term) continue;
+      if (cache.epoch_list.back().epoch == raft::TermInGeneration(epoch.term)) continue;
       cache.epoch_list.back().end_offset = epoch.begin;
     }
-    cache.epoch_list.push_back({.epoch = epoch.term, .start_offset = epoch.begin});
+    cache.epoch_list.push_back(
+        {.epoch = raft::TermInGeneration(epoch.term), .start_offset = epoch.begin});
   }
   return request.OkWithJson(cache);
 }

@@ -97,6 +97,11 @@ class Replication final : private ha::Host {
   void DescribeHistory(std::map<std::string, std::string>& facts) const;
   remoting::Answer Status(remoting::Request& request);  // GET_BROKER_HA_STATUS, 907
   remoting::Answer Epochs(remoting::Request& request);  // GET_BROKER_EPOCH_CACHE, 1007
+  remoting::Answer SiteStatus(Context& ctx, remoting::Request& request);  // GET_SITE_STATUS, 9701
+  remoting::Answer SwitchSite(remoting::Request& request);                // SWITCH_SITE, 9702
+  remoting::Answer TakeOverSite(remoting::Request& request);              // TAKE_OVER_SITE, 9703
+  // SITE-1: the zone under which NameServers are to list the replica group.
+  std::string RegisteredZone() const;
 
  private:
   std::vector<ha::Member> FindMembers(Context& ctx) override;

@@ -758,6 +758,16 @@ void AddControllerKeys(ConfigSchema& schema, BrokerConfig& c) {
               "", "brokerIdentity in storePathRootDir"});
 }
 
+void AddSiteKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Sites");
+  schema.Add("zone", c.ha.zone, kAtStart,
+             "The site of this broker, such as its data centre. Routes show the zone of each "
+             "master. ROCKETMQ_ZONE and -Drocketmq.zone set it too.");
+  schema.Add("brokerElectionPriority", c.ha.election_priority, kAtStart,
+             "With DLedger or in controller mode, the member with the lowest number wins an "
+             "election among members with equal logs. It does not depose a master.");
+}
+
 void AddMetricsKeys(ConfigSchema& schema, BrokerConfig& c) {
   metrics::AddKeys(schema, c.metrics);
   schema.BeginSection("Sets of metrics");
@@ -820,6 +830,7 @@ void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   AddReplicationKeys(schema, config);
   AddDLedgerKeys(schema, config);
   AddControllerKeys(schema, config);
+  AddSiteKeys(schema, config);
   AddMetricsKeys(schema, config);
   AddAccessKeys(schema, config.access);
   schema.AddIgnored("readOnlyCommitLogStorePaths", config::ConfigType::kString, "",

@@ -47,7 +47,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"broadcastOffsetExpireMaxSecond", kLong, "300"},
     {"broadcastOffsetExpireSecond", kLong, "120"},
     {"brokerConfigPath", kString, ""},
-    {"brokerElectionPriority", kInt, "2147483647"},
     {"brokerHeartbeatInterval", kInt, "1000"},
     {"brokerNotActiveTimeoutMillis", kLong, "10000"},
     {"cgColdReadThreshold", kLong, "3145728"},

@@ -169,6 +169,11 @@ consteval auto MakeRequestRules() {
       {Code::kRecover, kCluster, kUpdate},
       {Code::kDiscardRecoverable, kCluster, kUpdate},
 
+      // Sites
+      {Code::kGetSiteStatus, kCluster, kGet},
+      {Code::kSwitchSite, kCluster, kUpdate},
+      {Code::kTakeOverSite, kCluster, kUpdate},
+
       // The broker itself
       {Code::kCleanExpiredConsumeQueue, kCluster, kUpdate | kDelete},
       {Code::kCleanUnusedTopic, kCluster, kUpdate | kDelete},

@@ -13,6 +13,7 @@ namespace rmq::broker {
 namespace {
 
 constexpr seconds kPauseAfterFailedRecord{5};
+constexpr minutes kHeldLossReviewInterval{1};
 // Their names fit into a record of the smallest log files.
 constexpr size_t kMostForgottenAtOnce = 8;
 
@@ -89,7 +90,8 @@ void Rewinder::WatchLoss(QueueEnds ends) {
       }
     }
   }
-  loss_ = {.until = clock_.Now() + kWindow, .ends = std::move(ends)};
+  const Tick until = clock_.Now() + kWindow;
+  loss_ = {.until = until, .until_for_all = until, .ends = std::move(ends)};
   readers_.clear();
   Wake();
 }
@@ -160,12 +162,15 @@ void Rewinder::Run(Context& ctx) {
 
 Tick Rewinder::EndWindows() {
   RMQ_ASSERT(!unrecorded_.has_value() || loss_.has_value());
+  const bool is_held = loss_.has_value() && holds_loss_();
+  if (is_held) loss_->until = clock_.Now() + kWindow;
   if (!loss_is_recent()) {
     loss_.reset();
     unrecorded_.reset();
     std::erase_if(readers_, [this](const auto& topic) { return !Watches(topic.first); });
   }
   Tick next = loss_.has_value() ? loss_->until : kNever;
+  if (is_held) next = clock_.Now() + kHeldLossReviewInterval;
   for (const auto& [topic, deletion] : deletions_) {
     if (deletion.until > clock_.Now()) next = std::min(next, deletion.until);
   }
@@ -202,6 +207,13 @@ bool Rewinder::IsRecentlyDeleted(std::string_view topic) const {
   return found != deletions_.end() && clock_.Now() < found->second.until;
 }
 
+// A loss may be held for days. A reader without an offset would get all messages of that time.
+bool Rewinder::Concerns(std::string_view topic, std::optional<QueueOffset> committed) const {
+  if (!Watches(topic)) return false;
+  return committed.has_value() || IsRecentlyDeleted(topic) ||
+         (loss_.has_value() && clock_.Now() < loss_->until_for_all);
+}
+
 // REQUIRES: Watches(topic).
 QueueOffset Rewinder::Limit(std::string_view topic, int32_t queue_id,
                             std::optional<QueueOffset> committed) const {
@@ -235,7 +247,7 @@ std::optional<QueueOffset> Rewinder::TakeBack(std::string_view reader, uint64_t 
     if (MayHaveReadHere(seen->second, connection, from)) return std::nullopt;
     seen->second.connections.erase(connection);
   }
-  QueueOffset limit = Limit(topic, queue_id, committed);
+  QueueOffset limit = Concerns(topic, committed) ? Limit(topic, queue_id, committed) : from;
   // What had these offsets after the loss may have expired.
   if (from > limit) limit = std::max(limit, store_.MinOffset(topic, queue_id).value_or(limit));
   if (from > limit) return limit;
@@ -256,7 +268,7 @@ void Rewinder::Answered(std::string_view reader, std::string_view topic, int32_t
 QueueOffset Rewinder::Trusted(std::string_view reader, uint64_t connection, std::string_view topic,
                               int32_t queue_id, QueueOffset offset,
                               std::optional<QueueOffset> committed) const {
-  if (!Watches(topic)) return offset;
+  if (!Concerns(topic, committed)) return offset;
   const auto has_read_here = [&] {
     const auto queues = readers_.find(topic);
     if (queues == readers_.end()) return false;

@@ -57,6 +57,9 @@ class Rewinder final : private Rewinds::Listener {
   void WhenNoLossIsUnrecorded(std::function<Result<void>(Context&)> forget) {
     forget_loss_ = std::move(forget);
   }
+  // SITE-16: while `holds` is true and for kWindow after that, a loss stays in effect for the
+  // readers that have a committed offset. Set it before the first Run.
+  void HoldLossWhile(std::function<bool()> holds) { holds_loss_ = std::move(holds); }
   // At a new master, before it takes messages: proposes the loss that no record has yet, if any.
   void ProposeLoss();
   // Whether the table has had a loss at `offset` or behind it.
@@ -102,6 +105,7 @@ class Rewinder final : private Rewinds::Listener {
   using Readers = std::map<std::string, Reader, std::less<>>;
   struct Loss {
     Tick until;
+    Tick until_for_all;  // Between this and `until` the loss is held.
     QueueEnds ends;
   };
   struct Deletion {
@@ -128,6 +132,7 @@ class Rewinder final : private Rewinds::Listener {
   Result<void> UpdateTable(Context& ctx);
 
   [[nodiscard]] bool IsRecentlyDeleted(std::string_view topic) const;
+  [[nodiscard]] bool Concerns(std::string_view topic, std::optional<QueueOffset> committed) const;
   [[nodiscard]] QueueOffset Limit(std::string_view topic, int32_t queue_id,
                                   std::optional<QueueOffset> committed) const;
   // Whether `reader` can have come to `offset` by reading here, over `connection` (BROKER-53).
@@ -140,6 +145,7 @@ class Rewinder final : private Rewinds::Listener {
   MetadataLog& log_;
   Rewinds& table_;
   std::function<Result<void>(Context&)> forget_loss_;
+  std::function<bool()> holds_loss_ = [] { return false; };
 
   std::optional<Loss> loss_;
   std::optional<Unrecorded> unrecorded_;                    // only while `loss_` is set
