@@ -178,6 +178,10 @@ rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_mem
 rmq_test(NAME failover_test SRCS scenarios/failover_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq::harness rmq::mqadmin_commands)
 
+# A replica group at two sites.
+rmq_test(NAME sites_test SRCS scenarios/sites_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
+  DEPS rmq::harness rmq::mqadmin_commands)
+
 # Deleted topics and saved records that an operator gets back.
 rmq_test(NAME group_recovery_test SRCS scenarios/recovery_test.cc scenarios/replica_scenario.cc
   scenarios/scenario.cc DEPS rmq::harness)

@@ -105,9 +105,10 @@ std::vector<std::string> ReplicaScenario::SendMany(int member, std::string_view 
   return bodies;
 }
 
-wire::RemotingCommand ReplicaScenario::Pull(int member, int64_t offset, const std::string& topic) {
+wire::RemotingCommand ReplicaScenario::Pull(int member, int64_t offset, const std::string& topic,
+                                            const std::string& group) {
   wire::PullMessageRequestHeader header;
-  header.consumer_group = "TOOLS_CONSUMER";
+  header.consumer_group = group;
   header.topic = topic;
   header.queue_offset = offset;
   header.max_msg_nums = 32;

@@ -48,7 +48,8 @@ class ReplicaScenario {
                           const std::string& properties = {}, const std::string& topic = kTopic);
   // Sends "`name`-0" and so on, each of which has to be acknowledged.
   std::vector<std::string> SendMany(int member, std::string_view name, int count);
-  wire::RemotingCommand Pull(int member, int64_t offset, const std::string& topic = kTopic);
+  wire::RemotingCommand Pull(int member, int64_t offset, const std::string& topic = kTopic,
+                             const std::string& group = "TOOLS_CONSUMER");
   std::vector<std::string> Read(int member, const std::string& topic = kTopic);
   // Of the group "billing"; -1: none.
   int64_t Committed(int member);

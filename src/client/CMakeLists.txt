@@ -25,6 +25,7 @@ rmq_library(NAME client
     admin/drain.cc
     admin/group_tables.cc
     admin/move_messages.cc
+    admin/sites.cc
     admin/spread.cc
     consumer/allocation.cc
     consumer/concurrent_service.cc

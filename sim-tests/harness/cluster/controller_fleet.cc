@@ -10,10 +10,11 @@
 
 namespace rmq::simtest {
 
-ControllerFleet::ControllerFleet(sim::Simulation& sim, Oracle& oracle, int count, Keys keys)
+ControllerFleet::ControllerFleet(sim::Simulation& sim, Oracle& oracle, int count, Keys keys,
+                                 std::string_view machine_name)
     : sim_(sim), oracle_(oracle), keys_(std::move(keys)) {
   for (int i = 0; i < count; ++i) {
-    nodes_.push_back({.machine = &sim.AddMachine(fmt::format("controller-{}", i))});
+    nodes_.push_back({.machine = &sim.AddMachine(fmt::format("{}-{}", machine_name, i))});
   }
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -18,7 +19,8 @@ class ControllerFleet {
  public:
   using Keys = std::vector<std::pair<std::string, std::string>>;
   // Each controller has `keys` beside those of its identity.
-  ControllerFleet(sim::Simulation& sim, Oracle& oracle, int count, Keys keys);
+  ControllerFleet(sim::Simulation& sim, Oracle& oracle, int count, Keys keys,
+                  std::string_view machine_name = "controller");
 
   // Nothing happens to a controller that runs. `keys` count for this start alone.
   void Start(int number, const Keys& keys = {});

@@ -17,8 +17,11 @@ ReplicaGroup::ReplicaGroup(Cluster& name_servers, Oracle& oracle, GroupOptions o
       oracle_(oracle),
       options_(std::move(options)),
       controllers_(sim_, oracle, options_.mode == GroupMode::kController ? options_.controllers : 0,
-                   {}) {
+                   {}),
+      far_controllers_(sim_, oracle, options_.far_size > 0 ? controllers_.size() : 0, {},
+                       "far-controller") {
   controllers_.StartAll();
+  far_controllers_.StartAll();
   for (int i = 0; i < size(); ++i) {
     members_.push_back({.machine = &sim_.AddMachine(fmt::format("n{}", i), options_.disk)});
   }
@@ -32,6 +35,23 @@ std::string ReplicaGroup::ha_address(int member) {
   return HaAddress(machine(member));
 }
 
+std::string ReplicaGroup::SiteOf(int member) const {
+  if (options_.far_size == 0) return {};
+  return member < size() - options_.far_size ? "east" : "west";
+}
+
+ControllerFleet& ReplicaGroup::ControllersAt(const std::string& site) {
+  return site == "west" ? far_controllers_ : controllers_;
+}
+
+sim::Simulation::Machines ReplicaGroup::MachinesAt(const std::string& site) {
+  sim::Simulation::Machines machines = ControllersAt(site).machines();
+  for (int member = 0; member < size(); ++member) {
+    if (SiteOf(member) == site) machines.push_back(&machine(member));
+  }
+  return machines;
+}
+
 KeyValues ReplicaGroup::KeysOf(int member) {
   KeyValues keys = {{"brokerName", kName},
                     {"brokerClusterName", "sim"},
@@ -39,14 +59,19 @@ KeyValues ReplicaGroup::KeysOf(int member) {
                     {"storePathRootDir", "/store"},
                     {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
                     {"defaultTopicQueueNums", "2"}};
+  if (options_.far_size > 0) keys.emplace_back("zone", SiteOf(member));
   if (options_.mode == GroupMode::kDLedger) {
-    std::set<int> listed = {member};
-    for (int i = 0; i < founders(); ++i) listed.insert(i);
+    std::set<int> voters;
+    std::set<int> learners;
+    for (int i = 0; i < size(); ++i) {
+      if (i == member || i < founders()) (SiteOf(i) == "west" ? learners : voters).insert(i);
+    }
     keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
-                             {"dLegerPeers", Peers(listed)},
+                             {"dLegerPeers", Peers(voters, learners)},
                              {"dLegerSelfId", MemberId(member)}});
   } else if (options_.mode == GroupMode::kController) {
-    std::ranges::move(controllers_.BrokerKeys(), std::back_inserter(keys));
+    std::ranges::move(ControllersAt(SiteOf(member)).BrokerKeys(), std::back_inserter(keys));
+    if (SiteOf(member) == "west") keys.emplace_back("asyncLearner", "true");
   } else {
     const bool master = member == designated_;
     keys.insert(keys.end(), {{"brokerRole", master ? MasterRole(options_.mode) : "SLAVE"},

@@ -23,6 +23,9 @@ struct GroupOptions {
   KeyValues keys;
   sim::DiskOptions disk;
   int controllers = 3;  // with kController; they start with the group
+  // The last so many members are learners at the site "west", which has as many controllers. The
+  // others are at "east" then.
+  int far_size = 0;
 };
 
 class ReplicaGroup {
@@ -71,6 +74,10 @@ class ReplicaGroup {
   int size() const { return options_.size; }
   int founders() const { return options_.founders > 0 ? options_.founders : size(); }
   ControllerFleet& controllers() { return controllers_; }
+  [[nodiscard]] std::string SiteOf(int member) const;
+  ControllerFleet& ControllersAt(const std::string& site);
+  // Those of its members and of its controllers.
+  sim::Simulation::Machines MachinesAt(const std::string& site);
   const GroupOptions& options() const { return options_; }
 
  private:
@@ -91,6 +98,7 @@ class ReplicaGroup {
   const GroupOptions options_;
   std::vector<Member> members_;
   ControllerFleet controllers_;
+  ControllerFleet far_controllers_;
   int designated_ = 0;
 };
 

@@ -35,6 +35,7 @@ rmq_library(NAME mqadmin_commands
     scaling.cc
     sending.cc
     session.cc
+    sites.cc
     text.cc
     times.cc
     topics.cc

@@ -10,6 +10,7 @@
 #include "wire/from_chars.h"
 #include "wire/inspection.h"
 #include "wire/shared_settings.h"
+#include "wire/site_lags.h"
 
 namespace rmq::mqadmin {
 namespace {
@@ -229,6 +230,9 @@ std::vector<std::string> ReportVerdict(Session& s, const BrokerNode& broker,
   for (const std::string& warning : info.warnings.value_or(std::vector<std::string>())) {
     s.out.Note(fmt::format("{}: warning: {}", broker.address, warning));
   }
+  for (const std::string& absence : verdict.far_absences) {
+    s.out.Note(fmt::format("{}: warning: at another site, {}", broker.address, absence));
+  }
   for (std::string& cost : verdict.costs) cost = fmt::format("{}: note: {}", broker.address, cost);
   return std::move(verdict.costs);
 }
@@ -257,6 +261,9 @@ void ShowReplication(Session& s, const BrokerNode& broker, const wire::HaRuntime
                 static_cast<double>(slave.transferred_byte_in_second) / 1024,
                 slave.in_sync ? "OK" : "Fall Behind", slave.transfer_from_where,
                 slave.replica_id.has_value() ? "  " + *slave.replica_id : std::string());
+  }
+  for (const auto& [site, millis] : wire::LagsOfSites(info)) {
+    s.out.Print("#SiteLagSeconds\t{}\t{:.1f}\n", site, static_cast<double>(millis) / 1000);
   }
 }
 

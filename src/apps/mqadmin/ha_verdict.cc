@@ -52,7 +52,8 @@ void JudgeBrokers(const wire::HaRuntimeInfo& status, HaVerdict& verdict) {
   std::vector<std::string> absences;
   for (const auto& replica :
        status.missing_replicas.value_or(std::vector<wire::MissingReplica>())) {
-    absences.push_back(DescribeMissingReplica(replica, status.mode));
+    (replica.far.has_value() ? verdict.far_absences : absences)
+        .push_back(DescribeMissingReplica(replica, status.mode));
     if (!replica.learner.value_or(false)) ++total;
   }
   for (const wire::HaConnectionRuntimeInfo& replica : status.ha_connection_info) {
@@ -61,7 +62,8 @@ void JudgeBrokers(const wire::HaRuntimeInfo& status, HaVerdict& verdict) {
       ++total;
       if (trouble.empty()) ++ready;
     }
-    if (!trouble.empty()) absences.push_back(std::move(trouble));
+    if (trouble.empty()) continue;
+    (replica.far.has_value() ? verdict.far_absences : absences).push_back(std::move(trouble));
   }
   // Apache's broker and releases up to 0.3 do not say how many they can spare.
   std::ranges::move(

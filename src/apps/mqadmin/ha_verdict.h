@@ -18,6 +18,8 @@ struct HaVerdict {
   std::vector<std::string> absences;
   // What the loss of a member costs in this layout even when all are up. Waiting does not help.
   std::vector<std::string> costs;
+  // The members at other sites that are away or behind. The home does not need them (SITE-3).
+  std::vector<std::string> far_absences;
 
   [[nodiscard]] bool Passes(bool allows_missing) const {
     return obstacles.empty() && (allows_missing || absences.empty());

@@ -36,7 +36,7 @@ std::vector<Subject> AllSubjects() {
           TopicSubject(),    GroupSubject(),      LiteSubject(),       ClientSubject(),
           ProgressSubject(), OffsetSubject(),     RecoverySubject(),   QuerySubject(),
           ReadingSubject(),  SendingSubject(),    ExportSubject(),     AccessSubject(),
-          ScalingSubject(),  ClusterFileSubject()};
+          ScalingSubject(),  SiteSubject(),       ClusterFileSubject()};
 }
 
 // Apache's takes a name in any case.

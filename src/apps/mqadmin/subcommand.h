@@ -60,6 +60,7 @@ Subject NameServerSubject();
 Subject ControllerSubject();
 Subject CatalogSubject();
 Subject ScalingSubject();
+Subject SiteSubject();
 Subject TopicSubject();
 Subject GroupSubject();
 Subject LiteSubject();

@@ -1,0 +1,267 @@
+// A replica group at two sites moves between them without loss, is taken over when its home is cut
+// off, and gets back what the old home alone had. Each test runs with DLedger and in controller
+// mode.
+#include "scenarios/mqadmin_desk.h"
+#include "scenarios/two_sites.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::AllOf;
+using testing::ContainsRegex;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::StartsWith;
+using wire::ResponseCode;
+
+// Defines one test for each mode that elects.
+#define SITES_TEST(name, seeds)                       \
+  void name(TwoSites& s);                             \
+  SIM_TEST_SEEDS(DLedgerSites, name, seeds) {         \
+    TwoSites sites(ctx, sim, GroupMode::kDLedger);    \
+    name(sites);                                      \
+  }                                                   \
+  SIM_TEST_SEEDS(ControllerSites, name, seeds) {      \
+    TwoSites sites(ctx, sim, GroupMode::kController); \
+    name(sites);                                      \
+  }                                                   \
+  void name(TwoSites& s)
+
+// SITE-1, SITE-2, SITE-5, SITE-20 to SITE-23, SITE-30.
+SITES_TEST(ASwitchThereAndBackLosesNothing, 3) {
+  std::vector<std::string> sent = s.SendMany(s.Begin(), "east", 3);
+  EXPECT_EQ(s.ZoneInRoute(), "east");
+  for (const std::string site : {"west", "east", "west"}) {
+    EXPECT_THAT(s.Mqadmin("switchSite -c sim -z " + site), StartsWith("exit 0: "));
+    const int master = s.AwaitComplete();
+    EXPECT_EQ(s.SiteOf(master), site);
+    EXPECT_EQ(s.ZoneInRoute(), site);
+    for (const std::string& body : s.SendMany(master, site, 3)) sent.push_back(body);
+    EXPECT_EQ(s.Read(master), sent);
+  }
+  EXPECT_THAT(s.Mqadmin("siteStatus -c sim"), HasSubstr("broker-a west 0 "));
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z west"), HasSubstr("broker-a west none"));
+}
+
+// SITE-23. The files of the members still say that the east is the home.
+SITES_TEST(TheNewHomeFailsOverAndRestartsWithoutTheOldOne, 3) {
+  const std::vector<std::string> sent = s.SendMany(s.Begin(), "m", 3);
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z west"), StartsWith("exit 0: "));
+  const int first = s.AwaitComplete();
+  s.Kill("east");
+  s.group().Kill(first);
+  const int second = s.AwaitMaster();
+  EXPECT_EQ(s.SiteOf(second), "west");
+  s.Kill("west");
+  s.Start("east");
+  EXPECT_EQ(s.AwaitMaster(), -1);
+  s.Start("west");
+  const int third = s.AwaitComplete();
+  EXPECT_EQ(s.SiteOf(third), "west");
+  EXPECT_EQ(s.Read(third), sent);
+}
+
+// SITE-20, SITE-33.
+SITES_TEST(ASwitchIsRefusedWhileAMemberOfTheSiteIsDown, 1) {
+  const int master = s.Begin();
+  s.group().Kill(s.group().size() - 1);
+  s.SleepFor(seconds(1));
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z west"),
+              AllOf(StartsWith("exit 1: "), HasSubstr("does not follow the master")));
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z north"), HasSubstr("no member has the zone north"));
+  EXPECT_EQ(s.AwaitMaster(), master);
+}
+
+// SITE-21. The master is killed at another moment of the switch for each seed.
+SITES_TEST(AnInterruptedSwitchIsFinishedByRepeatingIt, 12) {
+  const int master = s.Begin();
+  const std::vector<std::string> sent = s.SendMany(master, "m", 3);
+  s.Mqadmin("switchSite -c sim -z west -w 0");
+  s.SleepFor(milliseconds(s.Draw(1500)));
+  s.group().Kill(master);
+  s.SleepFor(seconds(2));
+  s.group().Start(master);
+  s.AwaitComplete();
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z west"), StartsWith("exit 0: "));
+  EXPECT_EQ(s.Read(s.AwaitComplete()), sent);
+}
+
+// SITE-20, SITE-32.
+SITES_TEST(ASwitchThatTheOtherSiteNeverJoinsIsTakenBack, 1) {
+  const int master = s.Begin();
+  s.Part();
+  s.Mqadmin("switchSite -c sim -z west -w 0");
+  s.SleepFor(seconds(15));
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z east"), StartsWith("exit 0: "));
+  s.Join();
+  s.SleepFor(seconds(15));
+  EXPECT_EQ(s.AwaitComplete(), master);
+}
+
+// SITE-10 to SITE-12, SITE-31.
+SITES_TEST(ATakeoverServesAndTheOldHomesMessagesAreRecovered, 3) {
+  const int old_master = s.Begin();
+  s.SendMany(old_master, "both", 1);
+  s.SleepFor(seconds(1));
+  s.Part();
+  s.SendMany(old_master, "east", 2);
+  s.SleepFor(seconds(10));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west"),
+              AllOf(StartsWith("exit 1: "), ContainsRegex("east takeover [0-9.:]+ 10\\.[0-9] 2 "),
+                    HasSubstr("--acceptLoss")));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  const int master = s.MasterAt("west");
+  s.SendMany(master, "west", 1);
+  s.SendMany(old_master, "late", 1);
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west"), HasSubstr("broker-a west none"));
+  s.Join();
+  s.SleepFor(seconds(10));
+  EXPECT_EQ(s.AwaitMaster(), master);
+  EXPECT_THAT(s.Mqadmin("haStatus -c sim"), HasSubstr("has cut acknowledged records"));
+  s.RecoverAll();
+  EXPECT_THAT(s.Read(master), ElementsAre("both-0", "west-0", "east-0", "east-1", "late-0"));
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z east"), StartsWith("exit 0: "));
+  EXPECT_EQ(s.Read(s.AwaitComplete()).size(), 5);
+}
+
+// SITE-11, SITE-17. The old site has the later terms, and the new one is down when it campaigns.
+SITES_TEST(TheOldSiteNeverLeadsOnceItHasHeardOfTheTakeover, 3) {
+  s.Begin();
+  s.Part();
+  s.SleepFor(seconds(5));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  const std::vector<std::string> sent = s.SendMany(s.MasterAt("west"), "west", 2);
+  for (int round = 0; round < 3; ++round) {
+    const int master = s.MasterAt("east");
+    s.group().Kill(master);
+    s.SleepFor(seconds(3));
+    s.group().Start(master);
+    s.SleepFor(seconds(5));
+  }
+  s.Kill("west");
+  s.Join();
+  s.group().Start(s.group().size() - 1);  // It can't lead without the others, but it has the term.
+  s.KillControllers("west");
+  s.SleepFor(seconds(10));
+  s.Kill("west");
+  s.Kill("east");
+  s.Start("east");
+  EXPECT_EQ(s.AwaitMaster(), -1);
+  s.Start("west");
+  EXPECT_EQ(s.Read(s.MasterAt("west")), sent);
+}
+
+// SITE-31. Nobody can count what the lost site has taken, so its rate is projected.
+SITES_TEST(TheLossOfASilentHomeIsEstimated, 1) {
+  const int master = s.Begin();
+  for (int i = 0; i < 100; ++i) {
+    s.SendMany(master, "m", 1);
+    s.SleepFor(milliseconds(100));
+  }
+  s.Kill("east");
+  s.SleepFor(seconds(20));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --dryRun"),
+              AllOf(StartsWith("exit 0: "),
+                    ContainsRegex("east takeover [0-9.:]+ 2[0-3]\\.[0-9] ~(1[5-9]|2[0-4])[0-9] ")));
+}
+
+// SITE-12, SITE-30.
+SITES_TEST(ATakeoverChoosesTheLongestLogAndNeedsOnlyTheMembersThatRun, 2) {
+  const int old_master = s.Begin();
+  const int last = s.group().size() - 1;
+  for (int member = s.group().size() / 2; member < last; ++member) s.group().Kill(member);
+  const std::vector<std::string> sent = s.SendMany(old_master, "m", 3);
+  s.SleepFor(seconds(1));
+  s.Kill("east");
+  if (s.group().size() > 4) s.group().Start(last - 1);
+  s.SleepFor(seconds(3));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  EXPECT_EQ(s.AwaitMaster(), last);
+  EXPECT_EQ(s.Read(last), sent);
+}
+
+// SITE-30.
+SITES_TEST(ATakeoverOfAHealthyHomeIsASwitch, 1) {
+  s.Begin();
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west"),
+              AllOf(StartsWith("exit 0: "), HasSubstr("broker-a east switch")));
+  EXPECT_THAT(s.Mqadmin("siteStatus -c sim"), HasSubstr("broker-a west 0 "));
+}
+
+// SITE-13.
+SITES_TEST(ALateTakeoverOrderIsRefused, 1) {
+  s.Begin();
+  s.Kill("east");
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  const int master = s.AwaitMaster();
+  const wire::SiteOrder order{.site = "west", .members = {s.NameOf(master)}};
+  EXPECT_THAT(
+      s.Ask(master, client::RequestWithJson(wire::RequestCode::kTakeOverSite, order)).remark,
+      HasSubstr("the order is for generation 0"));
+  EXPECT_EQ(s.Send(master, "m"), ResponseCode::kSuccess);
+}
+
+// SITE-16. The reader has gone on at the old home, and comes back after more than ten minutes.
+SITES_TEST(AConsumerOfTheOldHomeIsSentBackAfterALongPartition, 1) {
+  const int old_master = s.Begin();
+  s.SendMany(old_master, "both", 1);
+  EXPECT_THAT(s.Mqadmin("updateSubGroup -c sim -g billing"), StartsWith("exit 0: "));
+  EXPECT_EQ(s.Commit(old_master, 1), ResponseCode::kSuccess);
+  s.SleepFor(seconds(1));
+  s.Kill("east");
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  const int master = s.AwaitMaster();
+  s.SendMany(master, "west", 5);
+  s.SleepFor(minutes(12));
+  EXPECT_EQ(s.Pull(master, 3).response_code(), ResponseCode::kSuccess);  // It has no offset.
+  const wire::RemotingCommand moved = s.Pull(master, 3, TwoSites::kTopic, "billing");
+  EXPECT_EQ(moved.response_code(), ResponseCode::kPullOffsetMoved);
+  EXPECT_EQ(moved.ext_fields.Find("nextBeginOffset"), "1");
+  s.Start("east");
+  s.SleepFor(minutes(12));
+  EXPECT_EQ(s.Pull(master, 3, TwoSites::kTopic, "billing").response_code(), ResponseCode::kSuccess);
+}
+
+// SITE-3, SITE-4.
+SITES_TEST(AFarSiteThatIsAwayShowsItsLagAndFailsNeitherHaStatusNorAFailover, 1) {
+  const int master = s.Begin();
+  s.SleepFor(seconds(2));
+  EXPECT_THAT(s.Mqadmin("haStatus -c sim"), HasSubstr("#SiteLagSeconds\twest\t0.0"));
+  s.Part();
+  s.SendMany(master, "m", 1);
+  s.SleepFor(seconds(60));
+  EXPECT_THAT(s.Mqadmin("haStatus -c sim"),
+              AllOf(StartsWith("exit 0: "), ContainsRegex("#SiteLagSeconds\twest\t(59|60)\\."),
+                    HasSubstr("warning: at another site, the replica")));
+  s.group().Kill(master);
+  const Tick killed = s.now();
+  EXPECT_EQ(s.SiteOf(s.AwaitMaster()), "east");
+  EXPECT_LT(s.now() - killed, seconds(2));
+  s.SleepFor(seconds(2));
+  EXPECT_THAT(s.Mqadmin("siteStatus -c sim"), ContainsRegex("west learner waits 6[0-9]\\."));
+}
+
+// ROLE-5.
+SIM_TEST_SEEDS(ElectionPriority, DecidesAmongEqualLogsButDeposesNobody, 5) {
+  for (const GroupMode mode : {GroupMode::kDLedger, GroupMode::kController}) {
+    if ((sim.seed() % 2 == 0) != (mode == GroupMode::kDLedger)) continue;
+    ReplicaScenario three(ctx, sim, {.mode = mode, .size = 3});
+    const auto start = [&](int member) {
+      three.group().Start(member, {{"brokerElectionPriority", fmt::to_string(10 - member)}});
+    };
+    for (int member = 0; member < 3; ++member) start(member);
+    EXPECT_EQ(three.AwaitMaster(2), 2);
+    three.SleepFor(seconds(3));
+    three.group().Kill(2);
+    EXPECT_EQ(three.AwaitMaster(1), 1);
+    start(2);
+    three.SleepFor(seconds(20));
+    EXPECT_EQ(three.AwaitMaster(2), 1);
+    three.group().Stop(1);
+    three.SleepFor(seconds(3));
+    EXPECT_EQ(three.AwaitMaster(1), 2);
+  }
+}
+
+}  // namespace
+}  // namespace rmq::simtest
