@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/endpoint.h"
+#include "raft/generation.h"
 #include "runtime/log_event.h"
 
 namespace rmq::ha {
@@ -124,6 +125,12 @@ void Controllers::Note(const raft::HeartbeatReply& reply, Tick now) {
   heard = {.reply = reply, .at = now, .since = goes_on ? heard.since : now};
   for (const raft::MemberInfo& member : reply.alive) {
     if (member.id != node_.identity.member) members_[member.id] = member;
+  }
+  // SITE-11: an operator has freed the broker name, so new or reset stores may lead in its term.
+  if (reply.dropped.has_value() && node_.state.epochs.empty()) {
+    const int64_t term = reply.witness.record.term;
+    node_.term_without_epochs =
+        std::max(node_.term_without_epochs, term - raft::TermInGeneration(term));
   }
   election_.OnTerm(reply.witness.record.term);
 }

@@ -76,8 +76,9 @@ Result<void> ElectedMode::CheckGeneration() const {
   RMQ_REACHED("ha: a member of an earlier generation does not campaign");
   return Fail(ErrorCode::kUnavailable,
               fmt::format("a takeover has begun generation {}, and this member waits for its "
-                          "master. If no site has one, run mqadmin takeOverSite",
-                          raft::GenerationOf(election_->term() + 1)));
+                          "master. If no site has one, {}run mqadmin takeOverSite",
+                          raft::GenerationOf(election_->term() + 1),
+                          node_.options.zone.empty() ? "give the members a zone and " : ""));
 }
 
 std::string ElectedMode::AdviceForLostHome() const {
