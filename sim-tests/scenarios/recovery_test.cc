@@ -248,6 +248,21 @@ SIM_TEST(SavedRecovery, ReopensOpenTransactionsAndAppliesCommits) {
   EXPECT_THAT(pair.Read(1), UnorderedElementsAre("still open", "committed", "open"));
 }
 
+// RECOVER-12. No producer answers, so the new master gives the transaction up after an hour.
+SIM_TEST(SavedRecovery, DeliversACommittedMessageWhoseTransactionWasGivenUp) {
+  CutPair pair(ctx, sim);
+  pair.Prepare("committed");
+  pair.SleepFor(minutes(30));
+  pair.Part();
+  pair.End(0, 0, 8);
+  pair.Cut();
+  UpdateBrokerConfig(ctx, pair.client(), pair.group().broker_at(1), "fileReservedTime=1").value();
+  pair.SleepFor(minutes(40));
+  ASSERT_THAT(pair.Read(1, std::string(wire::kTransCheckMaxTimeTopic)), ElementsAre("committed"));
+  pair.Recover();
+  EXPECT_THAT(pair.Read(1), ElementsAre("committed"));
+}
+
 // RECOVER-12.
 SIM_TEST(SavedRecovery, AppliesRecallsAndReportsThoseThatComeTooLate) {
   CutPair pair(ctx, sim);

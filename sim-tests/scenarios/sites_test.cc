@@ -1,6 +1,8 @@
 // A replica group at two sites moves between them without loss, is taken over when its home is cut
 // off, and gets back what the old home alone had. Each test runs with DLedger and in controller
 // mode.
+#include "broker/broker.h"
+#include "harness/cluster/broker_view.h"
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/two_sites.h"
 
@@ -239,6 +241,104 @@ SITES_TEST(AFarSiteThatIsAwayShowsItsLagAndFailsNeitherHaStatusNorAFailover, 1) 
   EXPECT_LT(s.now() - killed, seconds(2));
   s.SleepFor(seconds(2));
   EXPECT_THAT(s.Mqadmin("siteStatus -c sim"), ContainsRegex("west learner waits 6[0-9]\\."));
+}
+
+// SITE-11. The controllers keep the term of the takeover when the broker name is freed.
+SIM_TEST(ControllerSites, ABrokerNameIsUsedAgainAfterATakeover) {
+  TwoSites s(ctx, sim, GroupMode::kController);
+  s.Begin();
+  s.Kill("east");
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  for (const int member : {2, 3}) s.group().LoseDisk(member);
+  s.SleepFor(seconds(3));
+  EXPECT_THAT(s.Mqadmin("cleanBrokerMetadata -c sim -bn broker-a -a " +
+                        s.group().ControllersAt("west").address(0)),
+              StartsWith("exit 0: "));
+  for (const int member : {2, 3}) s.group().Start(member, {{"asyncLearner", "false"}});
+  EXPECT_EQ(s.SiteOf(s.AwaitMaster(1)), "west");
+}
+
+// SITE-11. This is the manual's recovery of a lost majority.
+SIM_TEST(DLedgerSites, AStoreThatIsResetAfterATakeoverLeadsNewMembers) {
+  TwoSites s(ctx, sim, GroupMode::kDLedger);
+  s.Begin();
+  s.Kill("east");
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  const int master = s.AwaitMaster();
+  const std::vector<std::string> sent = s.SendMany(master, "m", 2);
+  s.SleepFor(seconds(10));
+  s.Kill("west");
+  s.group().machine(master).disk().RemoveFile("store/config/replica.json");
+  s.group().Start(master, {{"dLegerPeers", s.group().Peers({master})}});
+  ASSERT_EQ(s.AwaitMaster(), master);
+  EXPECT_EQ(s.Read(master), sent);
+}
+
+// SITE-3. The link is so slow that the learners stay connected, and far behind.
+SIM_TEST(DLedgerSites, ASlowSiteKeepsNoFileAtTheHomeAndCopiesAnew) {
+  TwoSites s(ctx, sim, GroupMode::kDLedger,
+             {{"fileReservedTime", "0"}, {"cleanResourceInterval", "100"}});
+  const int master = s.Begin();
+  s.SleepFor(seconds(70));
+  s.ChangeLink({.bytes_per_second = 8000});
+  for (int i = 0; i < 100; ++i) s.Send(master, std::string(8000, 'x'));
+  ExpireMessages(ctx, s.client(), s.group().broker_at(master)).value();
+  s.SleepFor(seconds(10));
+  EXPECT_FALSE(s.group().machine(master).disk().HasFile("store/commitlog/00000000000000491520"));
+  s.ChangeLink({.bytes_per_second = 100'000'000});
+  EXPECT_EQ(s.AwaitComplete(), master);
+}
+
+// SITE-14. The new home has elected again, and has dropped the epoch that it shared with the old
+// one.
+SIM_TEST(ControllerSites, AnOldHomeThatReturnsAfterRetentionStillSavesItsMessages) {
+  TwoSites s(ctx, sim, GroupMode::kController);
+  const int old_master = s.Begin();
+  s.Part();
+  s.SendMany(old_master, "east", 1);
+  s.Kill("east");
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  const int master = s.AwaitMaster(1);
+  s.SleepFor(seconds(70));
+  s.SendMany(master, "west", 600);
+  const auto keep_hours = [&](int hours) {
+    const std::string line = fmt::format("fileReservedTime={}", hours);
+    UpdateBrokerConfig(ctx, s.client(), s.group().broker_at(master), line).value();
+  };
+  keep_hours(0);
+  s.SleepFor(seconds(30));
+  ExpireMessages(ctx, s.client(), s.group().broker_at(master)).value();
+  s.SleepFor(seconds(30));
+  keep_hours(72);
+  s.group().Kill(master == 2 ? 3 : 2);
+  s.SleepFor(seconds(3));
+  ASSERT_GT(s.group().NoteOf(master).epochs.front().term, s.group().NoteOf(old_master).term);
+  s.Join();
+  s.Start("east");
+  s.SleepFor(seconds(15));
+  EXPECT_THAT(s.Mqadmin("listRecoverable -c sim"), HasSubstr("SAVED_RECORDS"));
+}
+
+// SITE-15. The consumer group was made after the link had failed, and only broker-b has its entry.
+SIM_TEST(DLedgerSites, ACatalogLeaderAsksTheOtherReplicaGroupsBeforeItServesAfterATakeover) {
+  TwoSites s(ctx, sim, GroupMode::kDLedger, {{"catalogBrokerName", "broker-a"}});
+  s.Begin();
+  const KeyValues keys = {
+      {"brokerName", "broker-b"},        {"brokerClusterName", "sim"},
+      {"catalogBrokerName", "broker-a"}, {"namesrvAddr", s.name_servers().name_server_list()},
+      {"storePathRootDir", "/store"},    {"mappedFileSizeCommitLog", "65536"}};
+  sim.Start(sim.AddMachine("broker-b"), "broker", [keys](Context& own, runtime::Runtime& runtime) {
+    EXPECT_TRUE(broker::RunBroker(own, runtime, {.overrides = keys}).has_value());
+  });
+  s.SleepFor(seconds(10));
+  s.Part();
+  EXPECT_THAT(s.Mqadmin("updateSubGroup -c sim -g late"), StartsWith("exit 0: "));
+  s.Kill("east");
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -b broker-a -z west --acceptLoss"),
+              StartsWith("exit 0: "));
+  const auto groups =
+      s.Ask(s.AwaitMaster(), wire::MakeRequest(wire::RequestCode::kGetAllSubscriptionGroupConfig));
+  EXPECT_THAT(std::string(groups.body.text()), HasSubstr("\"late\""));
 }
 
 // ROLE-5.

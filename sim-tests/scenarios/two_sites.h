@@ -17,12 +17,7 @@ class TwoSites : public ReplicaScenario {
  public:
   TwoSites(Context& ctx, sim::Simulation& sim, GroupMode mode, KeyValues keys = {})
       : ReplicaScenario(ctx, sim, OptionsOf(mode, std::move(keys))), test_ctx_(ctx), sim_(sim) {
-    for (sim::Machine* east : group().MachinesAt("east")) {
-      for (sim::Machine* west : group().MachinesAt("west")) {
-        sim.ChangeLink(*east, *west, {.latency = milliseconds(25)});
-        sim.ChangeLink(*west, *east, {.latency = milliseconds(25)});
-      }
-    }
+    ChangeLink({.latency = milliseconds(25)});
   }
 
   // Starts all members, and returns the master when it has the topic and all its replicas.
@@ -80,6 +75,14 @@ class TwoSites : public ReplicaScenario {
   std::string NameOf(int member) {
     const std::string store_id = group().NoteOf(member).store_id;
     return store_id.empty() ? fmt::format("n{}", member) : store_id;
+  }
+  void ChangeLink(const sim::LinkChange& change) {
+    for (sim::Machine* east : group().MachinesAt("east")) {
+      for (sim::Machine* west : group().MachinesAt("west")) {
+        sim_.ChangeLink(*east, *west, change);
+        sim_.ChangeLink(*west, *east, change);
+      }
+    }
   }
   void Part() { sim_.Partition(group().MachinesAt("east"), group().MachinesAt("west")); }
   void Join() { sim_.EndPartition(group().MachinesAt("east"), group().MachinesAt("west")); }

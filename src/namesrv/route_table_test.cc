@@ -664,6 +664,31 @@ TEST_F(RouteTableTest, ShowsTheMappingOfAStaticTopic) {
   EXPECT_FALSE(table_.FindRoute("T")->topic_queue_mapping_by_broker.has_value());
 }
 
+// SITE-1.
+TEST_F(RouteTableTest, AReplicaAtAnotherSiteDoesNotChangeTheZoneOfItsGroup) {
+  Registration master = Master();
+  master.zone_name = "east";
+  Registration learner = Slave(1, "10.0.0.2:10911");
+  learner.zone_name = "west";
+  Register(master);
+  Register(learner);
+  EXPECT_EQ(table_.Clusters().broker_addr_table.at("broker-a").zone_name, "east");
+}
+
+// SITE-17.
+TEST_F(RouteTableTest, AMasterOfAnEarlierGenerationThanAReplicaIsIgnored) {
+  Registration follower = Slave(1, "10.0.0.2:10911");
+  follower.topics.data_version.state_version = 1'000'000'006;
+  Register(follower);
+  Registration master = Master();
+  master.topics.data_version.state_version = 900;
+  Register(master);
+  EXPECT_FALSE(table_.Members("c", "broker-a").broker_addrs.contains(0));
+  master.topics.data_version.state_version = 1'000'000'002;
+  Register(master);
+  EXPECT_TRUE(table_.Members("c", "broker-a").broker_addrs.contains(0));
+}
+
 // NS-16.
 TEST(KeepZone, LeavesOutMastersOfOtherZones) {
   const auto group = [](std::string name, std::string zone, int64_t id, std::string address) {
