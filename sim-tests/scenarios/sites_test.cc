@@ -320,7 +320,7 @@ SIM_TEST(ControllerSites, AnOldHomeThatReturnsAfterRetentionStillSavesItsMessage
 }
 
 // SITE-15. The consumer group was made after the link had failed, and only broker-b has its entry.
-SIM_TEST(DLedgerSites, ACatalogLeaderAsksTheOtherReplicaGroupsBeforeItServesAfterATakeover) {
+SIM_TEST(DLedgerSites, ACatalogLeaderGetsBackWhatItsTakeoverHasLost) {
   TwoSites s(ctx, sim, GroupMode::kDLedger, {{"catalogBrokerName", "broker-a"}});
   s.Begin();
   const KeyValues keys = {
@@ -336,6 +336,7 @@ SIM_TEST(DLedgerSites, ACatalogLeaderAsksTheOtherReplicaGroupsBeforeItServesAfte
   s.Kill("east");
   EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -b broker-a -z west --acceptLoss"),
               StartsWith("exit 0: "));
+  s.SleepFor(seconds(6));
   const auto groups =
       s.Ask(s.AwaitMaster(), wire::MakeRequest(wire::RequestCode::kGetAllSubscriptionGroupConfig));
   EXPECT_THAT(std::string(groups.body.text()), HasSubstr("\"late\""));

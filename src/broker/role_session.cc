@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "raft/generation.h"
 #include "remoting/network_executors.h"
 
 namespace rmq::broker {
@@ -55,10 +54,6 @@ void RecordDeliveries(Context& ctx, BrokerCore& core, const BrokerService& servi
 
 // CATALOG-5. False after an ordinary failover, which must not wait for another group.
 bool WasAway(const BrokerCore& core) {
-  // SITE-15: after a takeover, the replica groups have lost different ends of their logs.
-  const int64_t term = core.replication->term();
-  if (raft::GenerationOf(term) > raft::GenerationOf(core.replication->TermBefore(term)))
-    return true;
   const std::optional<Tick> lost_at = core.replication->master_lost_at();
   return !core.config.ha.elects() || !lost_at.has_value() ||
          core.runtime.clock().Now() - *lost_at > kLongestFailover;
