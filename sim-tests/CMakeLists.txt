@@ -189,7 +189,7 @@ rmq_test(NAME group_recovery_test SRCS scenarios/recovery_test.cc scenarios/repl
 # What Prometheus and probes see of them.
 rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
   scenarios/proxy_monitoring_test.cc
-  DEPS rmq::controller rmq::harness rmq::metrics_for_test rmq::tls)
+  DEPS rmq::controller rmq::harness rmq::metrics_for_test rmq::mqadmin_commands rmq::tls)
 
 # Our mqadmin in front of a cluster.
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc

@@ -13,6 +13,7 @@
 #include "namesrv/name_server.h"
 #include "proxy/proxy.h"
 #include "scenarios/replica_scenario.h"
+#include "scenarios/two_sites.h"
 #include "tls/tls_network.h"
 
 namespace rmq::simtest {
@@ -151,6 +152,99 @@ SIM_TEST(Monitoring, ALoneBrokerExpectsNoReplica) {
   EXPECT_EQ(lone.Scrape(0).Sum("rocketmq_replicas_expected"), 0);
 }
 
+struct WatchedSites : TwoSites {
+  WatchedSites(Context& context, sim::Simulation& simulation, GroupMode mode)
+      : TwoSites(context, simulation, mode, {{"metricsExporterType", "PROM"}}),
+        ctx(context),
+        sim(simulation) {}
+  metrics::Scraped Scrape(int member) {
+    return metrics::Scrape(ctx, sim.runtime(), {group().machine(member).ip(), 5557});
+  }
+  void ExpectCompleteHome(int master) {
+    const int at_each_site = group().size() / 2;
+    const metrics::Scraped page = Scrape(master);
+    EXPECT_EQ(page.Sum("rocketmq_replicas_expected"), at_each_site - 1);
+    EXPECT_EQ(page.Sum("rocketmq_replicas_in_sync"), at_each_site - 1);
+    EXPECT_EQ(page.Sum("rocketmq_replicas_far"), at_each_site);
+  }
+  void ExpectReadyMembersWithHome(const std::string& home) {
+    for (int member = 0; member < group().size(); ++member) {
+      const metrics::Scraped page = Scrape(member);
+      EXPECT_EQ(page.Sum("rocketmq_site_is_home"), SiteOf(member) == home ? 1 : 0) << member;
+      EXPECT_EQ(page.Sum("rocketmq_ready"), 1) << member;
+      EXPECT_EQ(page.Sum("rocketmq_name_servers_registered"), 1) << member;
+    }
+  }
+
+  Context& ctx;
+  sim::Simulation& sim;
+};
+
+// METRICS-34, METRICS-35.
+void WatchAFarSiteThatIsAway(Context& ctx, sim::Simulation& sim, GroupMode mode) {
+  WatchedSites sites(ctx, sim, mode);
+  const int master = sites.Begin();
+  const auto lag = [&] {
+    return sites.Scrape(master).Sum("rocketmq_site_lag_seconds", {R"(far_site="west")"});
+  };
+  sites.SleepFor(seconds(5));
+  sites.ExpectCompleteHome(master);
+  sites.ExpectReadyMembersWithHome("east");
+  EXPECT_THAT(lag(), testing::Optional(testing::Lt(1)));
+
+  sites.Part();
+  sites.Send(master, "only in the east");
+  sites.SleepFor(seconds(70));
+  sites.ExpectCompleteHome(master);
+  EXPECT_THAT(lag(), testing::Optional(testing::DoubleNear(70, 2)));
+
+  sites.Join();
+  sites.AwaitComplete();
+  sites.SleepFor(seconds(2));
+  EXPECT_THAT(lag(), testing::Optional(testing::Lt(1)));
+}
+
+SIM_TEST(Monitoring, AFarSiteThatIsAwayLagsAndLeavesTheHomeCompleteWithDLedger) {
+  WatchAFarSiteThatIsAway(ctx, sim, GroupMode::kDLedger);
+}
+
+SIM_TEST(Monitoring, AFarSiteThatIsAwayLagsAndLeavesTheHomeCompleteWithControllers) {
+  WatchAFarSiteThatIsAway(ctx, sim, GroupMode::kController);
+}
+
+// METRICS-34, METRICS-35.
+void WatchASwitchAndATakeover(Context& ctx, sim::Simulation& sim, GroupMode mode) {
+  WatchedSites sites(ctx, sim, mode);
+  sites.Begin();
+  ASSERT_THAT(sites.Mqadmin("switchSite -c sim -z west"), testing::StartsWith("exit 0: "));
+  sites.SleepFor(seconds(10));
+  const int west = sites.AwaitComplete();
+  sites.ExpectCompleteHome(west);
+  sites.ExpectReadyMembersWithHome("west");
+
+  sites.Part();
+  sites.SleepFor(seconds(10));
+  ASSERT_THAT(sites.Mqadmin("takeOverSite -c sim -z east --acceptLoss"),
+              testing::StartsWith("exit 0: "));
+  const int east = sites.MasterAt("east");
+  EXPECT_EQ(sites.Scrape(west).Sum("rocketmq_site_generation", {R"(broker_site="west")"}), 0);
+  EXPECT_THAT(sites.Scrape(east).Sum("rocketmq_site_generation", {R"(broker_site="east")"}),
+              testing::Optional(testing::Gt(0)));
+
+  sites.Join();
+  sites.SleepFor(seconds(30));
+  EXPECT_EQ(sites.Scrape(west).Sum("rocketmq_site_generation"), std::nullopt);
+  sites.ExpectReadyMembersWithHome("east");
+}
+
+SIM_TEST(Monitoring, ShowsTheHomeAndBothMastersOfATakeoverWithDLedger) {
+  WatchASwitchAndATakeover(ctx, sim, GroupMode::kDLedger);
+}
+
+SIM_TEST(Monitoring, ShowsTheHomeAndBothMastersOfATakeoverWithControllers) {
+  WatchASwitchAndATakeover(ctx, sim, GroupMode::kController);
+}
+
 // METRICS-21.
 SIM_TEST(Monitoring, AServerTellsWhenItsConfiguredCertificateExpires) {
   sim::Machine& machine = sim.AddMachine("watched-namesrv");
@@ -232,6 +326,7 @@ SIM_TEST(Monitoring, DashboardAlertsAndManualNameWhatIsExported) {
                             {.overrides = {{"metricsExporterType", "PROM"},
                                            {"brokerName", "keeper"},
                                            {"catalogBrokerName", "keeper"},
+                                           {"zone", "east"},
                                            {"namesrvAddr", "127.0.0.1:9876"},
                                            {"storePathRootDir", "/store"},
                                            {"mappedFileSizeCommitLog", "65536"}}});

@@ -25,6 +25,45 @@ std::string_view RoleName(const LocalBroker& self) {
   return self.role.master() ? "master" : "slave";
 }
 
+struct FarCounts {
+  int64_t known = 0;
+  int64_t in_sync = 0;
+};
+
+FarCounts CountFarLearners(const wire::HaRuntimeInfo& status) {
+  FarCounts counts;
+  for (const auto& replica : status.ha_connection_info) {
+    if (!replica.far.has_value()) continue;
+    ++counts.known;
+    counts.in_sync += replica.in_sync ? 1 : 0;
+  }
+  for (const auto& missing :
+       status.missing_replicas.value_or(std::vector<wire::MissingReplica>())) {
+    counts.known += missing.far.has_value() ? 1 : 0;
+  }
+  return counts;
+}
+
+// METRICS-34.
+void MeasureSites(const wire::HaRuntimeInfo& status, bool is_master, metrics::Page& page) {
+  if (!status.site.has_value()) return;
+  const std::string own_site = Labels({{"broker_site", *status.site}});
+  Family& is_home =
+      page.Gauge("rocketmq_site_is_home", "1 if this broker is at the home of its replica group.");
+  if (status.home.has_value()) is_home.Add(status.home == status.site ? 1 : 0, own_site);
+  if (!is_master) return;
+  page.Gauge("rocketmq_replicas_far", "Learners of this master at other sites than the home.")
+      .Add(CountFarLearners(status).known);
+  page.Gauge("rocketmq_site_generation", "The generation of this master. Each takeover raises it.")
+      .Add(status.generation.value_or(0), own_site);
+  Family& site_lag =
+      page.Gauge("rocketmq_site_lag_seconds",
+                 "The age of the oldest record that the best copy at another site lacks.");
+  for (const auto& [site, millis] : wire::LagsOfSites(status)) {
+    site_lag.AddSeconds(milliseconds(millis), Labels({{"far_site", site}}));
+  }
+}
+
 void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics::Page& page) {
   page.Gauge("rocketmq_broker_role", "1, with the role in which the broker serves.")
       .Add(1,
@@ -35,6 +74,8 @@ void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics
              "Ranges of acknowledged records that this broker has cut from its log and saved, and "
              "that nobody has recovered or discarded.")
       .Add(core.replication->CountUnrecovered());
+  const wire::HaRuntimeInfo status = core.replication->status();
+  MeasureSites(status, self.role.master(), page);
   if (!self.role.master()) {
     const std::optional<int64_t> behind = BytesBehindMaster(core);
     page.Gauge("rocketmq_master_connected", "1 if this replica copies from a master.")
@@ -43,16 +84,17 @@ void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics
     if (behind.has_value()) lag.Add(*behind);
     return;
   }
-  const wire::HaRuntimeInfo status = core.replication->status();
+  // METRICS-35.
+  const FarCounts far = CountFarLearners(status);
   page.Gauge("rocketmq_replicas_in_sync",
-             "In-sync replicas of this master, not counting the master.")
-      .Add(status.in_sync_slave_nums);
+             "In-sync replicas of this master, not counting the master and far learners.")
+      .Add(status.in_sync_slave_nums - far.in_sync);
   page.Gauge("rocketmq_ha_settings_differences",
              "Settings about durability or deletion in which a replica differs from this master.")
       .Add(core.replication->CountDifferences());
   page.Gauge("rocketmq_replicas_expected",
-             "Replicas that this master should have, not counting the master.")
-      .Add(core.replication->ExpectedReplicaCount());
+             "Replicas that this master should have, not counting the master and far learners.")
+      .Add(core.replication->ExpectedReplicaCount() - far.known);
   Family& lag =
       page.Gauge("rocketmq_replica_lag_bytes", "Log data that a replica has not acknowledged.");
   std::map<std::string, int64_t> away_seconds;  // by id, which two slaves may share by mistake
@@ -67,15 +109,6 @@ void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics
   Family& away = page.Gauge("rocketmq_replica_missing_seconds",
                             "How long a replica has been missing; 0 while it follows.");
   for (const auto& [id, count] : away_seconds) away.Add(count, Labels({{"replica", id}}));
-  if (!status.site.has_value()) return;
-  page.Gauge("rocketmq_site_generation", "The generation of this master. Each takeover raises it.")
-      .Add(status.generation.value_or(0), Labels({{"site", *status.site}}));
-  Family& site_lag =
-      page.Gauge("rocketmq_site_lag_seconds",
-                 "The age of the oldest record that the best copy at another site lacks.");
-  for (const auto& [site, millis] : wire::LagsOfSites(status)) {
-    site_lag.AddSeconds(milliseconds(millis), Labels({{"site", site}}));
-  }
 }
 
 }  // namespace

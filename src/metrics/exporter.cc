@@ -24,37 +24,18 @@ constexpr size_t kMaxConnections = 32;
 constexpr size_t kMaxConnectionsPerAddress = 16;
 
 // Labels of our own series. One that a series has twice makes Prometheus drop the whole page.
-constexpr std::string_view kOwnLabels[] = {"broker_id",
-                                           "broker_set",
-                                           "catalog_state",
-                                           "client_type",
-                                           "cluster",
-                                           "consume_mode",
-                                           "consumer_group",
-                                           "election_result",
-                                           "is_long_polling",
-                                           "is_retry",
-                                           "is_system",
-                                           "language",
-                                           "le",
-                                           "message_type",
-                                           "node_id",
-                                           "node_type",
-                                           "processor",
-                                           "protocol_type",
-                                           "reason",
-                                           "replica",
-                                           "request_code",
-                                           "request_handle_status",
-                                           "request_type",
-                                           "response_code",
-                                           "result",
-                                           "role",
-                                           "storage_medium",
-                                           "storage_type",
-                                           "timer_bound_s",
-                                           "topic",
-                                           "version"};
+constexpr std::string_view kOwnLabels[] = {
+    "broker_id",     "broker_set",      "broker_site",
+    "catalog_state", "client_type",     "cluster",
+    "consume_mode",  "consumer_group",  "election_result",
+    "far_site",      "is_long_polling", "is_retry",
+    "is_system",     "language",        "le",
+    "message_type",  "node_id",         "node_type",
+    "processor",     "protocol_type",   "reason",
+    "replica",       "request_code",    "request_handle_status",
+    "request_type",  "response_code",   "result",
+    "role",          "storage_medium",  "storage_type",
+    "timer_bound_s", "topic",           "version"};
 
 // As OpenTelemetry does it: "k8s.pod" is k8s_pod.
 std::string LabelName(std::string_view text) {
