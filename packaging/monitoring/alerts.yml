@@ -71,15 +71,21 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is not ready; its /readyz says why"}
+      # A Prometheus that scrapes only the far site sees no master. There a learner that copies from one
+      # shows that the replica group has a master.
       - alert: RocketMQNoMaster
         expr: >
           count by (cluster, node_id) (rocketmq:known_server{node_type="broker"})
           unless count by (cluster, node_id) (rocketmq_broker_role{broker_id="0"})
+          unless (
+            max by (cluster, node_id) (rocketmq_site_is_home) == 0
+            and max by (cluster, node_id) (rocketmq_master_connected) == 1
+          )
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The replica group {{ $labels.node_id }} has no master and accepts no messages"}
       # An ASYNC_MASTER knows only the slaves that have followed it. So the second comparison expects
-      # each target of the same name to be a master or a replica in sync.
+      # each target of the same name to be a master, a replica in sync, or a learner at the far site.
       - alert: RocketMQReplicaMissing
         expr: >
           sum by (cluster, node_id) (rocketmq_replicas_in_sync)
@@ -88,6 +94,9 @@ groups:
           sum by (cluster, node_id) (rocketmq_replicas_in_sync)
             < count by (cluster, node_id) (rocketmq:known_server{node_type="broker"})
               - count by (cluster, node_id) (rocketmq_replicas_in_sync)
+              - sum by (cluster, node_id) (
+                rocketmq_replicas_far or on (job, instance) 0 * rocketmq_replicas_in_sync
+              )
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "The replica group {{ $labels.node_id }} is missing a replica; replicas in sync: {{ $value }}"}
@@ -96,6 +105,19 @@ groups:
         expr: rocketmq_replica_missing_seconds >= 5
         labels: {severity: warning}
         annotations: {summary: "The replica group {{ $labels.node_id }} is missing its replica {{ $labels.replica }}"}
+      - alert: RocketMQSiteLags
+        expr: rocketmq_site_lag_seconds > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The copy of {{ $labels.node_id }} at the site {{ $labels.far_site }} is {{ $value | humanizeDuration }} behind, and a takeover would lose that much"}
+      # Only masters export their generation. The alert names the master of the earlier one.
+      - alert: RocketMQOldHomeStillServes
+        expr: >
+          rocketmq_site_generation
+          < on (cluster, node_id) group_left max by (cluster, node_id) (rocketmq_site_generation)
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} at the site {{ $labels.broker_site }} still serves {{ $labels.node_id }} after a takeover; stop it or its clients"}
       - alert: RocketMQAcknowledgedRecordsCut
         expr: rocketmq_ha_unrecovered_ranges > 0
         labels: {severity: critical}

@@ -555,3 +555,106 @@ tests:
           - exp_labels: {severity: warning, cluster: c, consumer_group: ordered, topic: orders}
             exp_annotations: {summary: "The ordered consumer group ordered is blocked in orders because its members differ; finish the deployment before messages become dead letters"}
       - {eval_time: 10m, alertname: RocketMQOrderedGroupBlocked, exp_alerts: []}
+
+  - name: two healthy sites fire nothing, a far site that is away leaves the home complete, and a home replica still counts
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_start_time_seconds{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_broker_role{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="0",role="leader"}'
+        values: 1x30
+      - series: 'rocketmq_site_is_home{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_site="east"}'
+        values: 1x30
+      - series: 'rocketmq_site_generation{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_site="east"}'
+        values: 0x30
+      - series: 'rocketmq_replicas_expected{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x30
+      - series: 'rocketmq_replicas_in_sync{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x20 0x9
+      - series: 'rocketmq_replicas_far{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x30
+      - series: 'rocketmq_site_lag_seconds{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker",far_site="west"}'
+        values: 0.05x10 60+60x19
+      - series: 'rocketmq_start_time_seconds{job="mq",instance="e1:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'up{job="mq",instance="w0:5557"}'
+        values: 1x10 0x19
+      - series: 'rocketmq_start_time_seconds{job="mq",instance="w0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x10 stale
+    promql_expr_test:
+      - expr: count by (alertname, severity, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname, severity, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RocketMQSiteLags",severity="warning",instance="e0:5557"}', value: 1}
+          - {labels: '{alertname="RocketMQBrokerDown",severity="critical",instance="w0:5557"}', value: 1}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: RocketMQSiteLags, exp_alerts: []}
+      - eval_time: 13m
+        alertname: RocketMQSiteLags
+        exp_alerts:
+          - exp_labels: {severity: warning, job: mq, instance: "e0:5557", cluster: c, node_id: broker-a, node_type: broker, far_site: west}
+            exp_annotations: {summary: "The copy of broker-a at the site west is 3m 0s behind, and a takeover would lose that much"}
+      - eval_time: 24m
+        alertname: RocketMQReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The replica group broker-a is missing a replica; replicas in sync: 0"}
+
+  - name: a Prometheus that scrapes only the far site misses no master while the learners copy
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_start_time_seconds{job="mq",instance="w0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x20
+      - series: 'rocketmq_site_is_home{job="mq",instance="w0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_site="west"}'
+        values: 0x20
+      - series: 'rocketmq_master_connected{job="mq",instance="w0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x10 0x9
+    promql_expr_test:
+      - expr: count by (alertname, severity, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+    alert_rule_test:
+      - eval_time: 13m
+        alertname: RocketMQNoMaster
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The replica group broker-a has no master and accepts no messages"}
+
+  - name: a learner that copies does not hide that a scraped home has no master
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_start_time_seconds{job="mq",instance="e1:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x5
+      - series: 'rocketmq_site_is_home{job="mq",instance="e1:5557",cluster="c",node_id="broker-a",node_type="broker",broker_site="east"}'
+        values: 1x5
+      - series: 'rocketmq_site_is_home{job="mq",instance="w0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_site="west"}'
+        values: 0x5
+      - series: 'rocketmq_master_connected{job="mq",instance="w0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x5
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: RocketMQNoMaster
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The replica group broker-a has no master and accepts no messages"}
+
+  - name: the old home fires for as long as it leads beside the new one
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_site_generation{job="mq",instance="e0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_site="east"}'
+        values: 0x10 stale
+      - series: 'rocketmq_site_generation{job="mq",instance="w0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_site="west"}'
+        values: _x5 4x15
+      - series: 'rocketmq_site_generation{job="mq",instance="e9:5557",cluster="c",node_id="broker-b",node_type="broker",broker_site="east"}'
+        values: 0x20
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQOldHomeStillServes, exp_alerts: []}
+      - eval_time: 7m
+        alertname: RocketMQOldHomeStillServes
+        exp_alerts:
+          - exp_labels: {severity: critical, job: mq, instance: "e0:5557", cluster: c, node_id: broker-a, node_type: broker, broker_site: east}
+            exp_annotations: {summary: "e0:5557 at the site east still serves broker-a after a takeover; stop it or its clients"}
+      - {eval_time: 11m, alertname: RocketMQOldHomeStillServes, exp_alerts: []}
