@@ -8,6 +8,8 @@
              other values serve too
   closing, resize, replacing
              the steps of docs/kubernetes.md work on a running cluster
+  second_site
+             a second release joins a running one and becomes the home, which upgrades leave there
 
 No container runtime takes part: lib/kubelet.py runs the pods. It needs root and micromamba.
 """
@@ -57,6 +59,19 @@ AS_PROCESSES = merged(
     {"broker": {"settings": SMALL_FILES}, "dnsCacheSeconds": DNS_LAG_SECONDS})
 
 
+# The releases mq and mq-west, in one namespace.
+EAST: Object = {
+    "groups": BOTH_MODES, "catalogGroup": "broker-a", "tls": {"existingSecret": "tls"},
+    "accessControl": {"existingSecret": "passwords"},
+    "site": {"zone": "east", "startsAs": "home", "other": {
+        "name": "mq-west", "namespace": NAMESPACE, "clusterDomain": "cluster.local",
+        "nameServers": 1, "brokers": {"broker-a": 1}}}}
+WEST = merged(EAST, {
+    "groups": [{"name": "broker-a", "replicas": 1}, BOTH_MODES[1]], "nameServer": {"replicas": 1},
+    "site": {"zone": "west", "startsAs": "far", "other": {
+        "name": "mq", "nameServers": 2, "brokers": {"broker-a": 3}}}})
+
+
 @pytest.fixture
 def plane(directory: Path) -> Iterator[ControlPlane]:
     home = directory / "kubernetes"
@@ -67,8 +82,10 @@ def plane(directory: Path) -> Iterator[ControlPlane]:
         yield running
 
 
-def install(plane: ControlPlane, values: Object) -> None:
-    helm(plane.directory, "upgrade", "--install", "mq", CHART, "-n", NAMESPACE, values=values)
+def install(plane: ControlPlane, values: Object, release: str = "mq") -> str:
+    """Returns the chart's notes."""
+    return helm(plane.directory, "upgrade", "--install", release, CHART, "-n", NAMESPACE,
+                values=values)
 
 
 def secret(plane: ControlPlane, name: str) -> dict[str, str]:
@@ -78,6 +95,17 @@ def secret(plane: ControlPlane, name: str) -> dict[str, str]:
 
 def add_secret(plane: ControlPlane, name: str, data: dict[str, str]) -> None:
     plane.call("POST", f"{CORE}/secrets", {"metadata": {"name": name}, "stringData": data})
+
+
+def add_certificate(plane: ControlPlane, directory: Path, host: str) -> Authority:
+    """Makes the Secret `tls`, for the pods of the release mq and for `host`."""
+    authority = Authority(directory)
+    authority.make("pods", "-subj", "/CN=mq", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext",
+                   f"subjectAltName=DNS:*.mq-headless.{DOMAIN},DNS:{host}",
+                   "-addext", "basicConstraints=CA:FALSE")
+    files = {"ca.crt": "ca.pem", "tls.crt": "pods.pem", "tls.key": "pods.key"}
+    add_secret(plane, "tls", {key: (directory / name).read_text() for key, name in files.items()})
+    return authority
 
 
 def workloads(plane: ControlPlane) -> dict[str, Object]:
@@ -98,8 +126,11 @@ class Cluster:
         wait_for(what, found, seconds, pause=0.5)
 
     def apply(self, values: Object, seconds: float = 240) -> None:
-        """Returns when each pod is ready and of the new revision, and all others are gone."""
         install(self.plane, merged(AS_PROCESSES, values))
+        self.await_rollout(seconds)
+
+    def await_rollout(self, seconds: float = 240) -> None:
+        """Returns when each pod is ready and of the new revision, and all others are gone."""
         wanted = workloads(self.plane)
         count = sum(one["spec"]["replicas"] for one in wanted.values())
 
@@ -190,6 +221,64 @@ def cluster(plane: ControlPlane, directory: Path, binaries: Path) -> Iterator[Cl
 def test_values_that_are_wrong_are_named(directory: Path, values: Object, message: str) -> None:
     with pytest.raises(servers.Trouble, match=re.escape(message)):
         helm(directory, "template", "mq", CHART, values=values)
+
+
+@pytest.mark.parametrize(("change", "message"), [
+    ({"site": {"zone": ""}}, "need site.zone"),
+    ({"site": {"zone": "", "startsAs": ""}}, "need site.zone"),
+    ({"site": {"zone": "a b"}}, "at '/site/zone'"),
+    ({"site": {"startsAs": ""}}, "needs site.startsAs"),
+    ({"site": {"startsAs": "learner"}}, "at '/site/startsAs'"),
+    *(({"site": {"other": {key: None}}}, f"needs site.other.{key}")
+      for key in ("name", "namespace", "clusterDomain", "nameServers")),
+    ({"site": {"other": None}}, "needs site.other.name"),
+    ({"site": {"other": {"name": "mq", "namespace": "default"}}}, "site.other names this release"),
+    ({"site": {"other": {"brokers": None}}}, "site.other.brokers lacks broker-a"),
+    ({"site": {"other": {"brokers": {"broker-a": 2}}}}, "at '/site/other/brokers/broker-a'"),
+    ({"site": {"other": {"brokers": {"broker-x": 3}}}}, "site.other.brokers has broker-x"),
+    ({"accessControl": {"existingSecret": ""}}, "needs accessControl.existingSecret"),
+    ({"tls": {"existingSecret": ""}}, "needs tls.existingSecret"),
+    ({"catalogGroup": ""}, "needs catalogGroup"),
+    ({"broker": {"settings": {"zone": "north"}}}, "zone, which the chart sets itself"),
+    ({"broker": {"settings": {"asyncLearner": True}}}, "asyncLearner, which the chart sets itself"),
+    ({"broker": {"settings": {"preferredLeaderId": "f0"}}}, "preferredLeaderId of broker-a"),
+])
+def test_values_of_a_site_that_are_wrong_are_named(directory: Path, change: Object,
+                                                   message: str) -> None:
+    with pytest.raises(servers.Trouble, match=re.escape(message)):
+        helm(directory, "template", "mq", CHART, values=merged(EAST, change))
+
+
+def test_values_of_two_sites_make_one_cluster(directory: Path, binaries: Path) -> None:
+    """As in two Kubernetes clusters, the releases differ only in their clusterDomain."""
+    def settings_by_group(values: Object, own: str, other: str) -> Iterator[dict[str, str]]:
+        objects = render(directory, CHART, merged(values, {"clusterDomain": own, "site": {
+            "other": {"name": "mq", "namespace": "default", "clusterDomain": other}}}))
+        for group in BOTH_MODES:
+            pod = objects[f"StatefulSet/mq-{group['name']}"]["spec"]["template"]["spec"]
+            files = objects[f"ConfigMap/{pod['volumes'][0]['configMap']['name']}"]["data"]
+            own_keys = "\n".join(pod["initContainers"][0]["command"][3:])
+            (directory / "broker.conf").write_text(
+                files["broker.conf"] + own_keys.replace("$(POD_INDEX)", "0")
+                .replace("$(POD_NAME)", f"mq-{group['name']}-0")
+                + '\ninnerClientAuthenticationCredentials={"accessKey":"a","secretKey":"b"}\n')
+            printed = run(binaries / "mqbroker", "-c", directory / "broker.conf", "-p")
+            yield dict(re.findall(r"^(\w+)=(.*)$", printed, re.MULTILINE))
+
+    east_a, east_b = settings_by_group(EAST, "east", "west")
+    west_a, west_b = settings_by_group(WEST, "west", "east")
+    east, west = (f"mq-headless.default.svc.{domain}" for domain in ("east", "west"))
+    assert east_a["dLegerPeers"] == west_a["dLegerPeers"] == "".join(
+        f"n{i}-mq-broker-a-{i}.{east}:10912;" for i in range(3)
+    ) + f"f0-mq-broker-a-0.{west}:10912/learner"
+    assert (east_a["dLegerSelfId"], west_a["dLegerSelfId"]) == ("n0", "f0")
+    assert (east_b["asyncLearner"], west_b["asyncLearner"]) == ("false", "true")
+    assert west not in east_b["controllerAddr"] and east not in west_b["controllerAddr"]
+    brokers = (east_a, east_b, west_a, west_b)
+    assert [broker["zone"] for broker in brokers] == ["east", "east", "west", "west"]
+    for broker in brokers:
+        assert set(broker["namesrvAddr"].split(";")) == {
+            f"mq-namesrv-0.{east}:9876", f"mq-namesrv-1.{east}:9876", f"mq-namesrv-0.{west}:9876"}
 
 
 def test_values_of_a_group_override_those_of_all_brokers(directory: Path) -> None:
@@ -351,6 +440,31 @@ def test_upgrades_keep_secrets_and_refuse_harm(plane: ControlPlane) -> None:
             plane.get(f"{CORE}/persistentvolumeclaims/{claim}")["metadata"])
 
 
+def test_upgrades_of_a_site_do_not_move_the_home(plane: ControlPlane) -> None:
+    def expect_refusal(message: str, values: Object, release: str = "mq") -> str:
+        with pytest.raises(servers.Trouble, match=re.escape(message)) as refusal:
+            install(plane, values, release)
+        return str(refusal.value)
+
+    alone = {**EAST, "site": {}}
+    install(plane, {"groups": BOTH_MODES})
+    generated = {name: secret(plane, name) for name in ("mq-passwords", "mq-tls")}
+    expect_refusal("site.startsAs must be home", merged(EAST, {"site": {"startsAs": "far"}}))
+    assert "-k dLegerPeers" in install(plane, EAST)
+    assert "dLegerPeers" not in install(plane, EAST) + install(plane, WEST, "mq-west")
+    # The release no longer renders these Secrets, but a user may name them as existingSecret.
+    assert generated == {name: secret(plane, name) for name in generated}
+
+    expect_refusal("site.startsAs must be far", merged(WEST, {"site": {"startsAs": "home"}}),
+                   "mq-west")
+    expect_refusal("site.startsAs must be far", {**WEST, "site": {}}, "mq-west")
+    expect_refusal("site.zone is east", merged(EAST, {"site": {"zone": "north"}}))
+    advice = expect_refusal("not the home now", merged(EAST, {"broker": {"replicas": 5}}))
+    assert "n4-mq-broker-a-4" in advice and "10912/learner" not in advice
+    expect_refusal("first make east the home", alone)
+    install(plane, {**alone, "confirm": ["broker-a", "broker-b"]})
+
+
 class Clients:
     """What interop.RolloutClient has printed."""
     ADDRESSES = {"inside": f"mq-namesrv.{DOMAIN}:9876", "outside": f"{BALANCER}:8081",
@@ -419,12 +533,8 @@ def test_rollout_with_new_addresses_fails_no_send(cluster: Cluster, directory: P
 
 @pytest.mark.seconds(90)
 def test_own_secrets_and_two_groups(cluster: Cluster, directory: Path) -> None:
-    plane, authority = cluster.plane, Authority(directory)
-    authority.make("pods", "-subj", "/CN=mq", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext",
-                   f"subjectAltName=DNS:*.mq-headless.{DOMAIN},DNS:localhost",
-                   "-addext", "basicConstraints=CA:FALSE")
-    files = {"ca.crt": "ca.pem", "tls.crt": "pods.pem", "tls.key": "pods.key"}
-    add_secret(plane, "tls", {key: (directory / name).read_text() for key, name in files.items()})
+    plane = cluster.plane
+    authority = add_certificate(plane, directory, "localhost")
     odd = r""" a"b\c'$(d) &é密=#\n """
     add_secret(plane, "passwords", {"adminPassword": f"1{odd}1", "innerPassword": f"2{odd}2",
                                     "consolePassword": f"3{odd}3",
@@ -559,3 +669,43 @@ def test_replacing_the_first_group_by_the_manual(cluster: Cluster) -> None:
     cluster.mqadmin(f"haStatus {CLUSTER}")
     cluster.mqadmin(f"createUser {CLUSTER} -u later -p secret-of-later")
     assert re.search("broker-b .* SEND_OK", cluster.send_as("app", "secret-of-app"))
+
+
+@pytest.mark.seconds(180)
+def test_second_site_by_the_manual(cluster: Cluster, directory: Path) -> None:
+    plane = cluster.plane
+    add_certificate(plane, directory, f"*.mq-west-headless.{DOMAIN}")
+    add_secret(plane, "passwords", {"adminPassword": "secret-1", "innerPassword": "secret-2"})
+    small = merged(AS_PROCESSES, {
+        "proxy": {"replicas": 0}, "console": {"enabled": False}, "controller": {"replicas": 1},
+        "broker": {"settings": {"shutdownForwardMillis": 0}}})
+    east, west = merged(small, EAST), merged(small, WEST)
+    # It names the leader for the printed command, and must not take the home back after the switch.
+    east["groups"] = [{"name": "broker-a", "settings": {"preferredLeaderId": "n0"}}, BOTH_MODES[1]]
+
+    def await_home(home: str, followers: int) -> None:
+        for group in ("broker-a", "broker-b"):
+            cluster.await_mqadmin(f"siteStatus {CLUSTER}", rf"{group} +{home} .* {home} .* leads")
+            cluster.await_mqadmin(f"sendMessage -t orders -p at-{home} -b {group} -i 0", "SEND_OK")
+        cluster.await_mqadmin(f"siteStatus {CLUSTER}", rf"(?s)(follows.*){{{followers}}}")
+        cluster.await_mqadmin(f"haStatus {CLUSTER}")
+
+    cluster.apply({**east, "site": {}})
+    cluster.await_mqadmin(f"haStatus {CLUSTER}", "broker-b")
+    cluster.await_mqadmin(f"updateTopic {CLUSTER} -t orders")
+    command, = re.findall("mqadmin (updateBrokerConfig .*)", install(plane, east))
+    cluster.await_rollout()
+    leader = f"mq-broker-a-0.mq-headless.{DOMAIN}"
+    cluster.await_mqadmin(command.replace("LEADER", leader).replace("'", ""))
+    install(plane, west, "mq-west")
+    cluster.await_rollout()
+    await_home("east", followers=6)
+
+    cluster.await_mqadmin(f"switchSite {CLUSTER} -z west")
+    before = cluster.addresses()
+    for release, values in {"mq": east, "mq-west": west}.items():
+        install(plane, {**values, "image": {"tag": "next"}}, release)
+    cluster.await_rollout()
+    assert not before & cluster.addresses()
+    await_home("west", followers=6)
+    cluster.await_mqadmin("printMsg -t orders", "at-east")

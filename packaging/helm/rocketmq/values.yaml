@@ -33,6 +33,19 @@ catalogGroup: ""
 # `controller` stands for the controllers. Give it with --set, for that one upgrade.
 confirm: []
 
+# For a cluster at two sites, with one release at each. docs/kubernetes.md has an example.
+site:
+  zone: ""  # The name of this site. Empty: the cluster has one site.
+  # `home` at one site, and `far` at the other. It stays as it is when the home moves.
+  startsAs: ""
+  # The release at the other site.
+  other:
+    name: ""  # Its fullnameOverride, or else its name.
+    namespace: ""
+    clusterDomain: ""
+    nameServers: 0  # Its nameServer.replicas.
+    brokers: {}  # Its replicas of each DLedger replica group, as in {broker-a: 3}.
+
 accessControl:
   mode: enforcing  # or logOnly, disabled
   # A Secret with adminPassword, innerPassword and consolePassword. By default the chart makes one.

@@ -50,17 +50,28 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 {{- end }}
 
 {{/* The pods of a StatefulSet as host:port;host:port. Takes root, name, replicas and port.
-     With `ids`, each begins with its id, as in n0-host:port. */}}
+     With `idLetter`, each begins with its id, as in n0-host:port. With `suffix`, each ends in that.
+     With `atOtherSite`, they are the pods of the release at the other site. */}}
 {{- define "rocketmq.addresses" -}}
+{{- $release := include "rocketmq.name" .root }}
+{{- $domain := include "rocketmq.podDomain" .root }}
+{{- if .atOtherSite }}
+{{- $release = .root.Values.site.other.name }}
+{{- $domain = include "rocketmq.otherPodDomain" .root }}
+{{- end }}
 {{- range $index := until (int .replicas) }}
 {{- if $index }};{{ end }}
-{{- if $.ids }}n{{ $index }}-{{ end }}
-{{- include "rocketmq.name" $.root }}-{{ $.name }}-{{ $index }}.{{ include "rocketmq.podDomain" $.root }}:{{ $.port }}
+{{- with $.idLetter }}{{ . }}{{ $index }}-{{ end }}
+{{- $release }}-{{ $.name }}-{{ $index }}.{{ $domain }}:{{ $.port }}{{ $.suffix | default "" }}
 {{- end }}
 {{- end }}
 
+{{/* Those of both sites, if there are two. */}}
 {{- define "rocketmq.nameServers" -}}
 {{ include "rocketmq.addresses" (dict "root" . "name" "namesrv" "replicas" .Values.nameServer.replicas "port" 9876) }}
+{{- with (include "rocketmq.site" . | fromJson).other.nameServers -}}
+;{{ include "rocketmq.addresses" (dict "root" $ "name" "namesrv" "replicas" . "port" 9876 "atOtherSite" true) }}
+{{- end }}
 {{- end }}
 
 {{/* The groups as a JSON array, each with the values of `broker` that it does not override. */}}

@@ -74,6 +74,11 @@ metadata:
   annotations:
     rocketmq/mode: {{ .values.mode }}
     rocketmq/cluster: {{ .root.Values.clusterName | quote }}
+    {{- $site := include "rocketmq.site" .root | fromJson }}
+    {{- if $site.zone }}
+    rocketmq/zone: {{ quote $site.zone }}
+    rocketmq/starts-as: {{ quote $site.startsAs }}
+    {{- end }}
   {{- end }}
 spec:
   replicas: {{ int .replicas }}

@@ -43,6 +43,8 @@
 {{- fail "tls.requireClientCertificate needs tls.mode: enforcing" }}
 {{- end }}
 
+{{- include "rocketmq.checkSite" . }}
+
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
 {{- $labels := .metadata.labels | default dict }}
 {{- if and (eq (get $labels "app.kubernetes.io/name") "rocketmq") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
@@ -59,6 +61,9 @@
 {{- $group := get $groups $part }}
 {{- $mode := get .metadata.annotations "rocketmq/mode" }}
 {{- $cluster := get .metadata.annotations "rocketmq/cluster" }}
+{{- if $group }}
+{{- include "rocketmq.checkSiteChange" (dict "root" $ "name" $part "annotations" .metadata.annotations "confirmed" $confirmed) }}
+{{- end }}
 {{- if ne $cluster $.Values.clusterName }}
 {{- fail (printf "clusterName is %s, and can't change: restarted brokers would not replicate with the others" $cluster) }}
 {{- else if not $group }}
@@ -68,7 +73,11 @@
 {{- else if ne $mode $group.mode }}
 {{- fail (printf "the replica group %s has mode: %s, which can't change member by member. Add a replica group in the new mode, and drain this one" $part $mode) }}
 {{- else if and (eq $mode "dledger") $replicas (ne $replicas (int $group.replicas)) (not $confirmed) }}
-{{- $peers := include "rocketmq.addresses" (dict "root" $ "name" $part "replicas" $group.replicas "port" 10912 "ids" true) }}
+{{- $peers := include "rocketmq.peers" (dict "root" $ "name" $part "replicas" $group.replicas) }}
+{{- if hasKey .metadata.annotations "rocketmq/zone" }}
+{{- /* The chart does not know where the home is now, and a list with the first roles would move it back. */}}
+{{- fail (printf "the replica group %s has %d members at this site, and their list is in its log. First set dLegerPeers at its leader to '%s', with /learner behind each member of the site that is not the home now. %s" $part $replicas (replace "/learner" "" $peers) $confirm) }}
+{{- end }}
 {{- fail (printf "the replica group %s has %d members, and their list is in its log. First run `mqadmin updateBrokerConfig -b LEADER:10911 -k dLegerPeers -v '%s'`. %s" $part $replicas $peers $confirm) }}
 {{- end }}
 

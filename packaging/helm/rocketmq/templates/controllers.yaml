@@ -4,7 +4,7 @@
 {{- end }}
 {{- if $needed }}
 {{- $replicas := .Values.controller.replicas }}
-{{- $peers := include "rocketmq.addresses" (dict "root" . "name" "controller" "replicas" $replicas "port" 9878 "ids" true) }}
+{{- $peers := include "rocketmq.addresses" (dict "root" . "name" "controller" "replicas" $replicas "port" 9878 "idLetter" "n") }}
 {{- include "rocketmq.server" (dict "root" . "component" "controller" "name" "controller"
       "values" .Values.controller "replicas" $replicas
       "command" (list "mqcontroller" "-c" "/etc/rocketmq/controller.conf")
