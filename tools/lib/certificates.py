@@ -4,6 +4,7 @@ import contextlib
 import os
 import ssl
 import subprocess
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -18,9 +19,10 @@ def java_tls_options(trusted: Path) -> list[str]:
 
 
 class Authority:
-    """Issues the certificate of all servers, for 127.0.0.1."""
+    """Issues the certificate of all servers, for 127.0.0.1 and `more_ips`."""
 
-    def __init__(self, directory: Path):
+    def __init__(self, directory: Path, more_ips: Sequence[str] = ()):
+        self.ips = ",".join(f"IP:{ip}" for ip in ("127.0.0.1", *more_ips))
         self.directory, self.certificate = directory, directory / "ca.pem"
         self.make("ca", "-subj", "/CN=test authority")
         self.issue()
@@ -34,7 +36,7 @@ class Authority:
     def issue(self) -> bytes:
         """Replaces the servers' files; returns the new certificate as DER."""
         self.make("new", "-subj", "/CN=localhost", "-CA", "ca.pem", "-CAkey", "ca.key",
-                  "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost",
+                  "-addext", f"subjectAltName={self.ips},DNS:localhost",
                   "-addext", "basicConstraints=CA:FALSE",
                   # testssl.sh demands such an address. Nothing fetches from it.
                   "-addext", "crlDistributionPoints=URI:http://localhost/ca.crl")
