@@ -48,6 +48,7 @@ class StoreToCut {
     return bodies;
   }
   SavedRecords& saved() { return *saved_; }
+  store::ReplicatedLog& log() { return store_->log(); }
 
  private:
   Context& ctx_;
@@ -66,6 +67,19 @@ SIM_TEST(SavedRecords, OutlastARestartAndAreNotSavedTwice) {
   EXPECT_THAT(store.Read(range.id), ElementsAre("body-b", "body-c"));
   EXPECT_FALSE(store.Save(/*from=*/2, /*committed=*/1).has_value());
   EXPECT_TRUE(store.Save(/*from=*/0, /*committed=*/1).value_or(SavedRange()).was_acknowledged);
+}
+
+// Records are saved in steps. A step that began with the last one's record would save that twice.
+SIM_TEST(SavedRecords, AreVisitedOnceEachInStepsOfAnySize) {
+  StoreToCut store(ctx, sim);
+  std::vector<std::string> bodies;
+  const auto note = [&](const wire::StoredMessage& message, Slice /*record*/) {
+    bodies.emplace_back(AsText(message.body));
+  };
+  for (CommitLogOffset at; at < store.log().written();) {
+    at = store.log().VisitRecords(ctx, at, /*max_bytes=*/1, note).value();
+  }
+  EXPECT_THAT(bodies, ElementsAre("body-a", "body-b", "body-c"));
 }
 
 SIM_TEST(SavedRecords, OneCorruptRecordCostsNoOther) {

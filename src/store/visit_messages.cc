@@ -40,7 +40,9 @@ Result<CommitLogOffset> VisitRecords(Context& ctx, StoreState& state, CommitLogO
       }
       if (message->has_value()) {
         visit(**message, scanner.record());
-        if (scanner.position() - begin >= max_bytes) return scanner.position();
+        // The scanner stays at a record until it is asked for the next one.
+        const CommitLogOffset next = scanner.position() + std::ssize(scanner.record());
+        if (next - begin >= max_bytes) return next;
         continue;
       }
       if (scanner.position() < state.log->min_offset()) break;
