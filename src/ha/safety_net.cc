@@ -19,7 +19,11 @@ constexpr milliseconds kCommitMarkInterval{50};
 constexpr milliseconds kFirstWaitForCommit{1};
 constexpr seconds kRangeReviewInterval{10};
 constexpr seconds kSavedListTimeout{1};
+constexpr seconds kSavedListTimeoutWithSites{2};
 constexpr seconds kSavedPageTimeout{5};
+// A connection to another site takes several round trips, so one connection reads several pages.
+constexpr milliseconds kFarRoundTrip{4};
+constexpr int64_t kSavedBytesOfFarConnection = 4 << 20;
 
 // The body of the reply to a kSaved request without an id.
 struct SavedRanges {
@@ -53,8 +57,10 @@ void LogSavedRange(Node& node, const SavedRange& range) {
 
 Result<std::vector<SavedRange>> AskForRanges(Context& ctx, Node& node, const std::string& address,
                                              std::string& member) {
+  const seconds timeout =
+      node.options.zone.empty() ? kSavedListTimeout : kSavedListTimeoutWithSites;
   RMQ_TRY(const Reply reply,
-          node.CallOnce(ctx, address, node.MakeRequest(RequestType::kSaved), kSavedListTimeout));
+          node.CallOnce(ctx, address, node.MakeRequest(RequestType::kSaved), timeout));
   if (reply.sender.has_value()) member = reply.sender->member.address;
   RMQ_TRY(SavedRanges saved, wire::FromJson<SavedRanges>(reply.body));
   return std::move(saved.ranges);
@@ -176,13 +182,22 @@ SavedInGroup ListSavedInGroup(Context& ctx, Node& node, const std::vector<std::s
 Result<SavedPage> ReadSavedCopy(Context& ctx, Node& node, const SavedInGroup::Copy& copy,
                                 int64_t position) {
   if (copy.ha_address.empty()) return node.saved.Read(ctx, copy.range.id, position);
+  RMQ_TRY(Link link, node.authenticator.Connect(ctx, copy.ha_address, kSavedPageTimeout));
+  const int64_t wanted = link.round_trip() < kFarRoundTrip ? 1 : kSavedBytesOfFarConnection;
+  const int64_t until = std::min(position + wanted, copy.range.size_bytes);
   Request request = node.MakeRequest(RequestType::kSaved);
   request.saved_id = copy.range.id;
-  request.from = position;
-  RMQ_TRY(Reply reply, node.CallOnce(ctx, copy.ha_address, request, kSavedPageTimeout));
-  const int64_t corrupt_bytes = reply.log.end - position - std::ssize(reply.body.view());
-  return SavedPage{
-      .records = std::move(reply.body), .next = reply.log.end, .corrupt_bytes = corrupt_bytes};
+  std::string records;
+  int64_t next = position;
+  do {
+    request.from = next;
+    RMQ_TRY(const Reply reply, link.Call(ctx, request));
+    records += reply.body.text();
+    next = reply.log.end;
+  } while (next > request.from && next < until);
+  return SavedPage{.records = Bytes::Copy(records),
+                   .next = next,
+                   .corrupt_bytes = next - position - std::ssize(records)};
 }
 
 Result<void> AnswerSaved(Context& ctx, Node& node, const Request& request, Reply& reply) {
