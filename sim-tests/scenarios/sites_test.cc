@@ -106,6 +106,7 @@ SITES_TEST(ATakeoverServesAndTheOldHomesMessagesAreRecovered, 3) {
   s.SendMany(old_master, "both", 1);
   s.SleepFor(seconds(1));
   s.Part();
+  s.CutOffFromNameServer("east");
   s.SendMany(old_master, "east", 2);
   s.SleepFor(seconds(10));
   EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west"),
@@ -126,10 +127,27 @@ SITES_TEST(ATakeoverServesAndTheOldHomesMessagesAreRecovered, 3) {
   EXPECT_EQ(s.Read(s.AwaitComplete()).size(), 5);
 }
 
+// HA-122. With a connection for each page of the saved records, this takes more than 6 s.
+SIM_TEST(DLedgerSites, ARecoveryReadsSeveralPagesOverOneConnectionToTheOtherSite) {
+  TwoSites s(ctx, sim, GroupMode::kDLedger, {{"mappedFileSizeCommitLog", "1048576"}});
+  const int old_master = s.Begin();
+  s.Part();
+  for (int i = 0; i < 60; ++i) s.Send(old_master, std::string(100'000, 'x'));
+  s.SleepFor(seconds(5));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  s.Join();
+  s.SleepFor(seconds(10));
+  const Tick began = s.now();
+  s.RecoverAll();
+  EXPECT_LT(s.now() - began, seconds(6));
+  EXPECT_EQ(s.Read(s.AwaitMaster()).size(), 60);
+}
+
 // SITE-11, SITE-17. The old site has the later terms, and the new one is down when it campaigns.
 SITES_TEST(TheOldSiteNeverLeadsOnceItHasHeardOfTheTakeover, 3) {
   s.Begin();
   s.Part();
+  s.CutOffFromNameServer("east");
   s.SleepFor(seconds(5));
   EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
   const std::vector<std::string> sent = s.SendMany(s.MasterAt("west"), "west", 2);
@@ -151,6 +169,23 @@ SITES_TEST(TheOldSiteNeverLeadsOnceItHasHeardOfTheTakeover, 3) {
   EXPECT_EQ(s.AwaitMaster(), -1);
   s.Start("west");
   EXPECT_EQ(s.Read(s.MasterAt("west")), sent);
+}
+
+// SITE-18.
+SITES_TEST(AnOldMasterStepsDownWhenANameServerListsALaterGeneration, 1) {
+  const int old_master = s.Begin();
+  s.Part();
+  s.SleepFor(seconds(5));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  s.SleepFor(seconds(7));
+  EXPECT_EQ(s.Send(old_master, "late"), ResponseCode::kServiceNotAvailable);
+}
+
+// SITE-22. Without TLS and a secret, a connection takes half as many round trips.
+SITES_TEST(ASwitchSucceedsOverARoundTripOf450Milliseconds, 1) {
+  s.Begin();
+  s.ChangeLink({.latency = milliseconds(225)});
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z west"), StartsWith("exit 0: "));
 }
 
 // SITE-31. Nobody can count what the lost site has taken, so its rate is projected.

@@ -85,7 +85,10 @@ class TwoSites : public ReplicaScenario {
     }
   }
   void Part() { sim_.Partition(group().MachinesAt("east"), group().MachinesAt("west")); }
-  void Join() { sim_.EndPartition(group().MachinesAt("east"), group().MachinesAt("west")); }
+  void CutOffFromNameServer(const std::string& site) {
+    sim_.Partition(group().MachinesAt(site), {&name_servers().name_server_machine(0)});
+  }
+  void Join() { sim_.Heal(); }
   void KillControllers(const std::string& site) { group().ControllersAt(site).KillAll(); }
   void Kill(const std::string& site) {
     for (int member = 0; member < group().size(); ++member) {

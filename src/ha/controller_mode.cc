@@ -142,7 +142,7 @@ bool ControllerMode::FindLeaderAtOtherSite(Context& ctx) {
   for (const Member& member : node().host.FindMembers(stoppable)) {
     if (member.broker_id != 0 || member.java) continue;
     const Result<Reply> reply = node().CallOnce(
-        stoppable, member.ha_address, node().MakeRequest(RequestType::kDescribe), kLeaderLease);
+        stoppable, member.ha_address, node().MakeRequest(RequestType::kDescribe), kLeaderTimeout);
     if (!reply.has_value() || !reply->master || reply->term > kMaxTerm) continue;
     const std::string leader = reply->sender.value_or(Sender()).member.store_id;
     if (leader.empty() || leader == node().identity.member) continue;
@@ -363,7 +363,7 @@ std::string ControllerMode::WhyNoLeader(const Judgement& judgement,
       "there is no master: this member {}, and waits for {}. If that one is lost for good, {} "
       "accepts the loss of messages{}",
       is_in_set ? "may have lost data" : "is not in sync",
-      DescribeMembers(node().state.roster, absent),
+      DescribeMembers(node().state.roster, absent.empty() ? judgement.mandate.in_sync : absent),
       is_in_set ? "mqadmin electMaster" : "enableElectUncleanMaster=true at the controllers",
       node().state.epochs.empty() ? ". If this broker name is used again with new stores, run "
                                     "mqadmin cleanBrokerMetadata with -l and without -b"

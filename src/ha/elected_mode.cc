@@ -56,9 +56,15 @@ Result<void> ElectedMode::RunTakeover(Context& ctx, const Takeover& takeover) {
   if (takeover.generation != raft::GenerationOf(election_->term())) return {};  // SITE-13
   RMQ_TRY(node_.host.CheckTables());
   raft::Ids all = takeover.members;
-  for (const RosterEntry& member : AllMembers(node_)) all.insert(member.name());
-  const int64_t term = raft::TermOfTakeover(std::max(election_->term(), election_.OwnLogEnd().term),
-                                            node_.identity.member, all);
+  bool is_site_complete = true;
+  for (const RosterEntry& member : AllMembers(node_)) {
+    if (all.insert(member.name()).second && member.site == node_.options.zone)
+      is_site_complete = false;
+  }
+  int64_t known = std::max(election_->term(), election_.OwnLogEnd().term);
+  // SITE-10: an absent member may have begun a takeover that nobody else has heard of.
+  if (!is_site_complete) known += std::ssize(all) * raft::kTermsPerGeneration;
+  const int64_t term = raft::TermOfTakeover(known, node_.identity.member, all);
   if (term > kMaxTerm) return Fail(ErrorCode::kUnavailable, "no later generation is left");
   RMQ_TRY(TakeOver(ctx, term, takeover.members));
   if (!election_->leads()) return {};

@@ -15,6 +15,8 @@ namespace {
 // DLEDGER-7, DLEDGER-8, DLEDGER-17.
 constexpr seconds kCommitTimeout{5};
 constexpr seconds kTransferTimeout{1};
+// SITE-22. The order to campaign and both rounds of votes each need a connection between the sites.
+constexpr seconds kTransferTimeoutBetweenSites{8};
 constexpr seconds kStalledWrite{2};  // DLEDGER-18
 // SPACE-7. By then each follower has measured its disk again, and has reported that.
 constexpr seconds kTimeToCompareDisks{2};
@@ -179,7 +181,8 @@ Result<void> Leadership::TransferLeadership(Context& ctx) {
   RMQ_ASSERT(successor->id != node_.identity.member);
   successor_ = successor->id;
   node_.replicas.Close();
-  Context timed = ctx.WithTimeout(kTransferTimeout);
+  Context timed =
+      ctx.WithTimeout(rules_.IsLeavingSite() ? kTransferTimeoutBetweenSites : kTransferTimeout);
   for (;;) {
     const auto replica = node_.replicas.all().find(successor_);
     if (replica == node_.replicas.all().end()) return Fail(ErrorCode::kUnavailable, "it has left");

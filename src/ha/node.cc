@@ -20,6 +20,8 @@ namespace {
 constexpr seconds kRepairWait{15};
 constexpr seconds kFullDiskCounts{10};
 constexpr size_t kMostPeerWarnings = 64;  // in a minute
+// A new connection with TLS and a secret takes six round trips.
+constexpr seconds kTimeoutBetweenSites{3};
 
 // HA-61: a copy of a store must not call the brokers of the cluster that it was taken from.
 void MoveTo(const Place& place, ReplicaState& state) {
@@ -247,6 +249,11 @@ Request Node::MakeRequest(RequestType type) const {
 
 Result<Reply> Node::CallOnce(Context& ctx, std::string_view address, const Request& request,
                              nanoseconds idle_timeout) {
+  const auto recipient = std::ranges::find(state.roster, request.recipient, &RosterEntry::name);
+  if (recipient != state.roster.end() && recipient->site != options.zone &&
+      (mode->IsLearner(*recipient) || mode->IsLearner(OwnEntry()))) {
+    idle_timeout = std::max<nanoseconds>(idle_timeout, kTimeoutBetweenSites);
+  }
   RMQ_TRY(Link link, authenticator.Connect(ctx, address, idle_timeout));
   RMQ_TRY(Reply reply, link.Call(ctx, request));
   if (reply.sender.has_value()) Hear(*reply.sender);

@@ -4,7 +4,9 @@
 
 #include "base/marks.h"
 #include "ha/copy_gap.h"
+#include "ha/election_state.h"
 #include "ha/sites.h"
+#include "raft/generation.h"
 #include "runtime/log_event.h"
 
 namespace rmq::ha {
@@ -16,10 +18,20 @@ constexpr seconds kTimeToJoin{3};
 // A change of a setting has long reached each replica that keeps up.
 constexpr seconds kTimeToTakeSetting{3};
 constexpr minutes kAbsenceWarningInterval{1};
+constexpr seconds kTakeoverCheckInterval{5};
+
+// SITE-18: a master that is cut off from the other site may still reach one of its NameServers.
+void LookForTakeover(Context& ctx, Node& node) {
+  const int64_t registered = node.host.RegisteredTerm(ctx);
+  if (raft::GenerationOf(registered) <= raft::GenerationOf(node.state.term)) return;
+  RMQ_REACHED("ha: a master learns of a takeover from a NameServer");
+  node.election->OnTerm(registered);
+}
 
 }  // namespace
 
 void ReplicaWatch::Run(Context& ctx) {
+  Tick next_takeover_check;
   for (;;) {
     while (!node_.leads || (node_.replicas.all().empty() && mode_.ExpectedReplicas().empty())) {
       seen_.clear();
@@ -33,6 +45,11 @@ void ReplicaWatch::Run(Context& ctx) {
     node_.ChooseLogFormat(mode_.ExpectedReplicas());
     for (const RosterEntry& member : mode_.ExpectedReplicas()) {
       if (node_.leads && IsFar(node_, member)) MeasureLag(ctx, member);
+    }
+    const auto is_far = [&](const Missing& missing) { return IsFar(node_, missing.member); };
+    if (ctx.Now() >= next_takeover_check && std::ranges::any_of(FindMissing(ctx.Now()), is_far)) {
+      next_takeover_check = ctx.Now() + kTakeoverCheckInterval;
+      LookForTakeover(ctx, node_);
     }
     // After a failure the next turn saves the roster.
     static_cast<void>(node_.SaveRoster(ctx));
@@ -92,6 +109,13 @@ void ReplicaWatch::Review(Tick now) {
       // A leader that refuses puts may have sent this replica away to succeed it.
       RMQ_REACHED("ha: a master warns of a missing replica");
       seen.next_warning = now + kAbsenceWarningInterval;
+      if (IsFar(node_, member)) {
+        RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+                "the replica {} of another site is missing, so new messages do not reach it. Check "
+                "that site and the link to it",
+                member.Describe());
+        continue;
+      }
       RMQ_LOG(
           node_.runtime.log(), kWarn, "ha",
           "the replica {} is missing, so new messages have one copy less. {}", member.Describe(),
