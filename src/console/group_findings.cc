@@ -171,19 +171,19 @@ Finding StuckFinding(const GroupState& group, std::vector<const QueueLag*> stuck
   return finding;
 }
 
-bool StandsStill(const QueueLag& queue, double patience) {
+bool StandsStill(const QueueLag& queue, double timeout) {
   if (!queue.subscribed || !queue.broker->is_settled_master() || queue.lag == 0) return false;
   if (!queue.known_to_broker) return queue.still_seconds >= kSecondsToFindBroker;
-  return queue.lag_seconds.value_or(0) >= patience && queue.still_seconds >= kBehindSeconds;
+  return queue.lag_seconds.value_or(0) >= timeout && queue.still_seconds >= kBehindSeconds;
 }
 
 // The members that have moved on in a backlog within `seconds`. Their other queues wait for a free
 // thread.
-std::set<std::optional<std::string_view>> BusyMembers(const GroupState& group, double patience,
+std::set<std::optional<std::string_view>> BusyMembers(const GroupState& group, double timeout,
                                                       double seconds) {
   std::set<std::optional<std::string_view>> busy;
   for (const QueueLag& queue : group.queues) {
-    if (queue.lag_seconds_at_move >= patience && queue.still_seconds < seconds) {
+    if (queue.lag_seconds_at_move >= timeout && queue.still_seconds < seconds) {
       busy.insert(queue.owner);
     }
   }
@@ -191,15 +191,15 @@ std::set<std::optional<std::string_view>> BusyMembers(const GroupState& group, d
 }
 
 // True: there are some. Those that wait for another member have their own finding (CONSOLE-112).
-bool FindStillQueues(const GroupState& group, double patience, Findings& findings) {
+bool FindStillQueues(const GroupState& group, double timeout, Findings& findings) {
   const double stuck_seconds =
       std::clamp(kStuckPauses * group.longest_pause_seconds, kLeastStuckSeconds, kMostStuckSeconds);
-  const auto busy = BusyMembers(group, patience, stuck_seconds);
+  const auto busy = BusyMembers(group, timeout, stuck_seconds);
   std::vector<const QueueLag*> unowned;
   std::vector<const QueueLag*> stuck;
   bool waits_for_member = false;
   for (const QueueLag& queue : group.queues) {
-    if (!StandsStill(queue, patience)) continue;
+    if (!StandsStill(queue, timeout)) continue;
     if (queue.owner == "") {
       unowned.push_back(&queue);
     } else if (MayWaitForMember(group, queue)) {
@@ -227,8 +227,8 @@ double SettledLagSeconds(const GroupState& group) {
   return oldest;
 }
 
-void FindPace(const GroupState& group, double patience, Findings& findings) {
-  if (SettledLagSeconds(group) < patience || !group.in_rate || !group.out_rate) return;
+void FindPace(const GroupState& group, double timeout, Findings& findings) {
+  if (SettledLagSeconds(group) < timeout || !group.in_rate || !group.out_rate) return;
   const std::string rates =
       fmt::format("{:.1f} messages a second while {:.1f} arrive", *group.out_rate, *group.in_rate);
   if (const auto drain = group.DrainSeconds()) {
@@ -252,12 +252,12 @@ void FindPace(const GroupState& group, double patience, Findings& findings) {
 
 // CONSOLE-53. A message that waits for its retry is old, and holds up no other. So only the number
 // of messages shows whether a group that pops is behind.
-void FindPopBacklog(const GroupState& group, double patience, Findings& findings) {
-  if (SettledLagSeconds(group) < patience) return;
+void FindPopBacklog(const GroupState& group, double timeout, Findings& findings) {
+  if (SettledLagSeconds(group) < timeout) return;
   const int64_t lag = group.lag.value_or(0);
   const double rate = std::max(group.in_rate.value_or(0), group.out_rate.value_or(0));
-  if (lag > wire::kMaxPopCount && rate > 0 && static_cast<double>(lag) >= rate * patience) {
-    return FindPace(group, patience, findings);
+  if (lag > wire::kMaxPopCount && rate > 0 && static_cast<double>(lag) >= rate * timeout) {
+    return FindPace(group, timeout, findings);
   }
   findings.push_back(
       {"not_acknowledged", Level::kInfo,
@@ -363,13 +363,13 @@ void FindBrokerOutages(const GroupState& group, Findings& findings) {
 std::vector<Finding> FindingsOf(const GroupState& group, const State& state) {
   Findings findings;
   const bool blocked = FindObstacles(group, state, findings);
-  const double patience = UsesFilter(group) ? kBehindSecondsWithFilter : kBehindSeconds;
-  FindDifferentSubscriptions(group, patience, findings);
+  const double timeout = UsesFilter(group) ? kBehindSecondsWithFilter : kBehindSeconds;
+  FindDifferentSubscriptions(group, timeout, findings);
   if (!blocked && group.lag.value_or(0) > 0) {
     if (IsPop(group.consume_type)) {
-      FindPopBacklog(group, patience, findings);
-    } else if (!FindStillQueues(group, patience, findings)) {
-      FindPace(group, patience, findings);
+      FindPopBacklog(group, timeout, findings);
+    } else if (!FindStillQueues(group, timeout, findings)) {
+      FindPace(group, timeout, findings);
     }
   }
   FindRefusedConsumers(group, findings);
