@@ -222,7 +222,7 @@ rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc c
   scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq_recorder rmq::console rmq::http_for_test)
 target_sources(console_test PRIVATE console/differences_test.cc console/proxies_test.cc
-  console/stored_files_test.cc console/outage_test.cc console/members_test.cc)
+  console/stored_files_test.cc console/outage_test.cc console/members_test.cc console/sites_test.cc)
 
 # The changes of all tools in the Console's audit.
 rmq_test(NAME audit_test SRCS console/audit_test.cc console/desk.cc

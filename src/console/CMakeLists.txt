@@ -17,6 +17,7 @@ rmq_library(NAME console_model
   SRCS dead_letter_marks.cc drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
     catalog_findings.cc differences.cc proxy_roster.cc refusal_findings.cc
     controller_states.cc group_findings.cc incidents.cc member_findings.cc server_findings.cc
+    site_findings.cc site_states.cc
   DEPS rmq::filter rmq::runtime)
 rmq_test(NAME console_findings_test SRCS server_findings_test.cc DEPS rmq::console_model)
 
@@ -29,6 +30,7 @@ rmq_library(NAME console
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_recovery.cc api_send.cc api_topics.cc browser.cc messages.cc
     mask_line.cc outcome.cc setting_rules.cc
+    api_sites.cc site_moves.cc
     api_acl.cc api_scaling.cc broker_users.cc dead_letter_file.cc user_comparison.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc
   DEPS rmq::console_model rmq::client rmq::http

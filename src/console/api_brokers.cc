@@ -71,10 +71,12 @@ Json TermOf(const BrokerState& broker) {
   return term > 0 ? Json(term) : Json();
 }
 
+// The learners of another site do not count (CONSOLE-114).
 Json ReplicasInSync(const BrokerState& broker) {
   if (!broker.up() || !broker.master() || !broker.ha.has_value()) return {};
-  return std::ranges::count(broker.ha->ha_connection_info, true,
-                            &wire::HaConnectionRuntimeInfo::in_sync);
+  return std::ranges::count_if(broker.ha->ha_connection_info, [](const auto& replica) {
+    return replica.in_sync && !replica.far.has_value();
+  });
 }
 
 Json EpochsOf(const BrokerState& broker) {
@@ -156,6 +158,7 @@ Json BrokerRow(const BrokerState& broker, const State& state) {
                     {"replicasInSync", ReplicasInSync(broker)},
                     {"behindBytes", broker.behind_bytes}});
   if (broker.status.contains("draining")) row.Set("draining", true);
+  if (broker.is_far) row.Set("far", true);
   if (broker.waits_for_role) row.Set("waiting", true);
   return unknown.Into(row);
 }

@@ -80,7 +80,8 @@ struct Call {
   Poller* poller = nullptr;
   Alerts* alerts = nullptr;
   DeadLetterFile* dead_letters = nullptr;
-  Recordings* recordings = nullptr;  // null in a live Console
+  Recordings* recordings = nullptr;          // null in a live Console
+  runtime::Semaphore* site_moves = nullptr;  // held while a call moves a cluster to another site
   bool may_fork = false;
   Change change;
   std::optional<http::Response> response;  // in place of the Reply: a download or a stream

@@ -202,6 +202,7 @@ class Console {
               .alerts = cluster ? cluster->alerts.get() : nullptr,
               .dead_letters = cluster ? cluster->dead_letters.get() : nullptr,
               .recordings = recordings_.has_value() ? &*recordings_ : nullptr,
+              .site_moves = &site_moves_,
               .may_fork = visitor.role >= Role::kOperator && !options_.read_only};
     call.state = source->At(ctx, at);
     RMQ_TRY(const Route* route, FindRoute(request.method, path, call.names));
@@ -325,6 +326,7 @@ class Console {
   Clusters clusters_;  // none in a recording
   std::optional<Recordings> recordings_;
   runtime::Semaphore calls_{kMostCallsToCluster};
+  runtime::Semaphore site_moves_{1};
   size_t streams_ = 0;
 };
 

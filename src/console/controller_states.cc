@@ -17,11 +17,13 @@ bool KnowsControllerIds(const BrokerState& broker) {
                              [](const wire::ControllerStatus& one) { return !one.id.empty(); });
 }
 
-// For each replica group, the addresses of its controllers. The master's list is preferred.
-std::map<std::string_view, std::set<std::string>> ControllersByBrokerName(const State& state) {
+// For each replica group, the addresses of the controllers of its home, or with `is_far` those of
+// its other site. The master's list is preferred.
+std::map<std::string_view, std::set<std::string>> ControllersByBrokerName(const State& state,
+                                                                          bool is_far) {
   std::map<std::string_view, const BrokerState*> best;
   for (const BrokerState& broker : state.brokers) {
-    if (broker.Controllers().empty()) continue;
+    if (broker.Controllers().empty() || broker.is_far != is_far) continue;
     const BrokerState*& chosen = best[broker.name];
     if (chosen == nullptr || (!KnowsControllerIds(*chosen) && KnowsControllerIds(broker))) {
       chosen = &broker;
@@ -50,9 +52,14 @@ void AddControllers(State& state) {
   }
   std::map<std::set<std::string>, ControllerQuorum> quorums;
   std::set<std::string> in_use;
-  for (const auto& [name, addresses] : ControllersByBrokerName(state)) {
+  for (const auto& [name, addresses] : ControllersByBrokerName(state, /*is_far=*/false)) {
     quorums[addresses].broker_names.emplace(name);
     in_use.insert(addresses.begin(), addresses.end());
+  }
+  for (const auto& [name, addresses] : ControllersByBrokerName(state, /*is_far=*/true)) {
+    for (const std::string& address : addresses) {
+      if (in_use.insert(address).second) reported.at(address).is_far = true;
+    }
   }
   for (const std::string& address : in_use) state.controllers.push_back(reported.at(address));
   for (auto& [addresses, quorum] : quorums) {

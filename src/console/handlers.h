@@ -42,6 +42,12 @@ Reply GetDrain(Call& call);
 Reply PutDrain(Call& call);
 Reply DeleteDrain(Call& call);
 
+// api_sites.cc
+Reply GetSites(Call& call);
+Reply GetSitePlan(Call& call);
+Reply PostSiteSwitch(Call& call);
+Reply PostSiteTakeover(Call& call);
+
 // api_proxies.cc
 Listing ProxyListing(const State& state);
 Reply GetProxies(Call& call);

@@ -23,8 +23,10 @@ bool HasCode(const Alarm& alarm, std::initializer_list<std::string_view> codes) 
   return std::ranges::find(codes, alarm.finding.code) != codes.end();
 }
 
+// A server outside the home has only a warning, and does not count (CONSOLE-114).
 bool IsDeadServer(const Alarm& alarm) {
-  return HasCode(alarm, {"nameserver_down", "controller_down", "broker_down", "proxy_down"});
+  return alarm.finding.level == Level::kError &&
+         HasCode(alarm, {"nameserver_down", "controller_down", "broker_down", "proxy_down"});
 }
 
 // The order on the overview: what has stopped working, which servers are down, and the rest.
@@ -81,7 +83,7 @@ class CauseFinder {
     for (size_t i = 0; i < alarms.size(); ++i) {
       const Alarm& alarm = alarms[i];
       const std::string_view code = alarm.finding.code;
-      if (alarm.kind == "group" || alarm.kind == "topic") continue;
+      if (alarm.kind == "group" || alarm.kind == "topic" || IsOutageOfFarLearner(alarm)) continue;
       first_.try_emplace({code, ""}, i);
       first_.try_emplace({code, alarm.name}, i);
       if (alarm.kind == "broker") first_.try_emplace({code, state.FindBroker(alarm.name)->name}, i);
@@ -104,6 +106,12 @@ class CauseFinder {
   }
 
  private:
+  // Such an alarm explains nothing at the home.
+  [[nodiscard]] bool IsOutageOfFarLearner(const Alarm& alarm) const {
+    return HasCode(alarm, {"broker_down", "broker_waiting"}) &&
+           state_.FindBroker(alarm.name)->is_far;
+  }
+
   // `subject` is an address or the name of a replica group. Without one, any subject fits.
   [[nodiscard]] Index Find(std::string_view code, std::string_view subject = {}) const {
     const auto found = first_.find({code, subject});
@@ -139,6 +147,11 @@ class CauseFinder {
     const Index dead_member = Find("broker_down", broker.name);
     const Index no_master = Find("no_master", broker.name);
     if (HasCode(alarm, {"no_master"})) return FirstOf({dead_member, controllers});
+    const Index far_missing = Find("far_replica_missing", broker.name);
+    if (HasCode(alarm, {"site_lagging"})) return far_missing;
+    if (broker.is_far && HasCode(alarm, {"broker_down", "broker_waiting", "replication_waits"})) {
+      return FirstOf({far_missing, no_master});
+    }
     if (HasCode(alarm, {"replica_missing"})) {
       return FirstOf({dead_member, Find("broker_waiting", broker.name)});
     }

@@ -6,6 +6,7 @@
 #include "console/differences.h"
 #include "console/findings.h"
 #include "console/pop_mode.h"
+#include "console/site_states.h"
 #include "wire/name_rules.h"
 
 namespace rmq::console {
@@ -504,6 +505,7 @@ std::shared_ptr<const State> Model::StateAt(int64_t at, const DeadLetterMarks& m
     state->name_servers.push_back({address, server.why});
   }
   const Sources sources = AddBrokers(*state);
+  AddSites(*state);
   AddControllers(*state);
   AddTopics(sources, *state);
   SumUpInRate(sources, *state);

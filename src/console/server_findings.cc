@@ -6,6 +6,7 @@
 #include "console/drop_counter.h"
 #include "console/findings.h"
 #include "console/refusal_findings.h"
+#include "console/site_findings.h"
 #include "wire/topic_config.h"
 
 namespace rmq::console {
@@ -42,6 +43,7 @@ void FindStoreTrouble(const BrokerState& broker, Findings& findings) {
 
 // CONSOLE-91.
 std::string RemedyForMissingMaster(const BrokerState& broker, const State& state) {
+  if (std::string remedy = RemedyForLostHome(broker.name, state); !remedy.empty()) return remedy;
   if (broker.mode == "DLEDGER") {
     return "Start the members that are down. DLedger elects a leader when a majority of its "
            "members run and reach each other.";
@@ -97,6 +99,7 @@ void FindMissingMaster(const BrokerState& broker, const State& state, Findings& 
 // CONSOLE-93. A majority that no broker reaches is a finding of the controllers.
 void FindUnreachableControllers(const BrokerState& broker, const std::string& who,
                                 const State& state, Findings& findings) {
+  if (broker.is_far) return;  // The controllers of its site need no in-sync set (CONSOLE-114).
   const ControllerQuorum* quorum = state.FindQuorum(broker.name);
   const auto controllers = broker.Controllers();
   if (controllers.empty() || quorum == nullptr || !quorum->has_majority()) return;
@@ -116,6 +119,7 @@ void FindLostRedundancy(const BrokerState& broker, const std::string& who, Findi
   std::vector<std::string> missing;
   bool are_all_full = true;
   for (const wire::MissingReplica& replica : broker.MissingReplicas()) {
+    if (replica.far.has_value()) continue;
     are_all_full = are_all_full && replica.disk_full.value_or(false);
     missing.push_back(replica.replica_id);
   }
@@ -184,15 +188,21 @@ void FindDrops(const BrokerState& broker, Findings& findings) {
        "The broker's log has their topics and keys. Its page explains the reasons."});
 }
 
+// CONSOLE-114. The home serves without the servers of another site.
+Level LevelOfOutage(bool is_far) {
+  return is_far ? Level::kWarning : Level::kError;
+}
+
 // CONSOLE-94.
 Finding NotServingFinding(const BrokerState& broker, const std::string& who) {
   if (broker.waits_for_role) {
     return {
-        "broker_waiting", Level::kError,
+        "broker_waiting", LevelOfOutage(broker.is_far),
         fmt::format("{} runs, but does not serve yet: {}.", who, broker.ha->waiting.value_or("")),
         "The broker continues by itself when the cause is removed."};
   }
-  return {"broker_down", Level::kError, fmt::format("{} is down: {}.", who, broker.why),
+  return {"broker_down", LevelOfOutage(broker.is_far),
+          fmt::format("{} is down: {}.", who, broker.why),
           "Look at its process, its log and the network. If it is gone for good, forget it on its "
           "page."};
 }
@@ -206,9 +216,9 @@ Findings FindingsOf(const BrokerState& broker, const State& state) {
   FindMissingMaster(broker, state, findings);
   FindUnreachableControllers(broker, who, state, findings);
   FindAlarmsAndWarnings(broker, state, findings);
-  if (!broker.up()) return findings;
+  if (!broker.up()) return WorstFirst(std::move(findings));
   if (!broker.registered) {
-    findings.push_back({"not_registered", Level::kError,
+    findings.push_back({"not_registered", LevelOfOutage(broker.is_far),
                         fmt::format("No NameServer lists {}, so clients can't find it.", who),
                         "Check its namesrvAddr, and that it can reach the NameServers."});
   }
@@ -224,6 +234,7 @@ Findings FindingsOf(const BrokerState& broker, const State& state) {
          "Look at the network between the two brokers, and at the replica's disk."});
   }
   FindLostRedundancy(broker, who, findings);
+  FindFarSiteTrouble(broker, state, findings);
   FindStoreTrouble(broker, findings);
   FindDrops(broker, findings);
   FindCatalogTrouble(broker, findings);
@@ -269,7 +280,7 @@ Findings FindingsOf(const NameServerState& server) {
 // CONSOLE-93.
 Findings FindingsOf(const ControllerState& controller) {
   if (controller.up()) return {};
-  return {{"controller_down", Level::kError,
+  return {{"controller_down", LevelOfOutage(controller.is_far),
            fmt::format("No broker reaches the controller at {}: {}.", controller.address,
                        controller.why),
            "Look at its process, its log and the network."}};

@@ -52,7 +52,7 @@ Proxy = {...ProxyRow, ...OfState, findings: [Finding],
 
 BrokerRow = {name: text, id: int, member: text?, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
-  version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, draining?: bool, waiting?: bool, inRate: number?, outRate: number?,
+  version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, draining?: bool, waiting?: bool, far?: bool, inRate: number?, outRate: number?,
   sendP99Ms: number?, diskUsed: number?, term: int?, replicasInSync: int?, behindBytes: int?, ...Unknown}
 Broker = {...BrokerRow, ...OfState, findings: [Finding],
   status: [{key: text, value: text, section: text, meaning: text?}],
@@ -70,6 +70,11 @@ Drain = {draining: bool, mayGo: bool, left: [{kind: text, count: int, group: tex
 Recoverable = {broker: text, id: text, kind: 'DELETED_TOPIC' | 'PURGED_TOPIC' | 'SAVED_RECORDS' | 'CHANGED_OFFSETS',
   state: 'AVAILABLE' | 'RUNNING' | 'RECOVERED' | 'DISCARDED', at: time, topic: text?, group: text?, member: text?,
   acknowledged: bool, messages: int, topics: [{name: text, messages: int}], delivered: int, problem: text?, notes: [text]}
+Sites = {name: text, cluster: text, home: text?, generation: int, findings: [Finding],
+  members: [{address: text, site: text?, role: 'voter' | 'learner', state: 'leads' | 'follows' | 'waits' | 'down' | 'stale'}],
+  lags: [{site: text, lagSeconds: number?}]}
+SiteStep = {name: text, home: text?, action: 'none' | 'switch' | 'takeover' | 'blocked', address: text?, reason: text?,
+  loss: {seconds: number, messages: int, estimate: bool}?, ticket: text?}
 Client = {clientId: text, address: text, language: text, version: text}
 Waiting = {...Partial, timers: [{broker: text, topic: text, waiting: int}],
   delays: [{broker: text, level: int, waiting: int}],

@@ -69,6 +69,10 @@ const ControllerQuorum* State::FindQuorum(std::string_view broker_name) const {
   return nullptr;
 }
 
+const SitesState* State::FindSites(std::string_view broker_name) const {
+  return FindByName(sites, broker_name);
+}
+
 std::vector<const BrokerState*> State::Sources() const {
   std::vector<const BrokerState*> sources;
   for (const BrokerState& broker : brokers) {

@@ -50,8 +50,9 @@ struct NameServerState {
 // A controller, as the brokers report it. CONSOLE-93.
 struct ControllerState {
   std::string address;
-  std::string id;   // empty: not known
-  std::string why;  // no broker reaches it; empty: one does
+  std::string id;       // empty: not known
+  std::string why;      // no broker reaches it; empty: one does
+  bool is_far = false;  // Only learners outside their home use it.
 
   bool up() const { return why.empty(); }
 };
@@ -105,7 +106,10 @@ struct BrokerState {
   std::optional<int64_t> behind_bytes;
   std::map<std::string, int64_t> recent_drops;  // by reason (drop_counter.h)
   std::optional<UserDifference> other_users;
-  bool source = false;  // the topics and groups of its name are taken from it
+  std::string site;         // empty: it has no zone, or that is not known
+  bool is_learner = false;  // known only in a replica group with sites
+  bool is_far = false;      // It is a learner at another site than the home.
+  bool source = false;      // the topics and groups of its name are taken from it
   // It has just restarted or changed its role, so its clients may not have found it (CONSOLE-92).
   bool in_new_role = false;
   bool waits_for_role =
@@ -131,6 +135,16 @@ struct BrokerState {
   }
   // The number that the status has under `key`.
   std::optional<double> Number(const std::string& key) const;
+};
+
+// A replica group whose members have zones. CONSOLE-113.
+struct SitesState {
+  std::string_view name;
+  std::string home;  // empty: it has none
+  int64_t generation = 0;
+  std::span<const BrokerState> members;
+  const BrokerState* master = nullptr;     // of that generation; null: none responds
+  std::map<std::string, int64_t> lags_ms;  // by site; empty without a master
 };
 
 // CONSOLE-66.
@@ -233,6 +247,7 @@ struct State {
   std::vector<ControllerState> controllers;  // by address
   std::vector<ControllerQuorum> quorums;
   std::vector<BrokerState> brokers;  // by name and id
+  std::vector<SitesState> sites;     // by name
   std::vector<ProxyState> proxies;   // by id
   std::vector<TopicState> topics;    // by name
   std::vector<GroupState> groups;    // by name
@@ -248,6 +263,7 @@ struct State {
   const BrokerState* FindSource(std::string_view broker_name) const;
   const BrokerState* FindCatalogLeader(std::string_view cluster) const;  // a master that responds
   const ControllerQuorum* FindQuorum(std::string_view broker_name) const;
+  const SitesState* FindSites(std::string_view broker_name) const;
   // One broker of each name: its master while that answers.
   std::vector<const BrokerState*> Sources() const;
 };

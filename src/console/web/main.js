@@ -46,6 +46,7 @@ const SECTIONS = [
     all: pageOf("brokers"),
     one: pageOf("broker", "brokers"),
   },
+  { name: "sites", title: t`Sites`, key: "i", all: pageWithTexts("sites", "sites"), live: true },
   {
     name: "proxies",
     title: t`Proxies`,

@@ -2,6 +2,7 @@
 // of: see told in words.js. Of several that fit, the first counts. Findings are in zh_findings.js.
 export default {
   "it could not be asked for its saved records": "无法查询其保存的记录",
+  "another move is running": "另一次迁移正在进行",
   // Growing and shrinking
   "{0} lacks users of the other brokers": "{0} 缺少其他 Broker 上的用户",
   "Copy them there first.": "请先复制过去。",

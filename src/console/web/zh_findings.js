@@ -9,6 +9,14 @@ export default {
     "成员对 {0} 的订阅不一致：{1}，而 {2}。有 {3}在等待其他成员。",
   "Members disagree about {0}: {1}, but {2}. To keep the order, the consumer group waits for another member in {3}.":
     "成员对 {0} 的订阅不一致：{1}，而 {2}。为保持顺序，有 {3}在等待其他成员。",
+  "{0} lacks the learners {1}, which lag by up to {2}.": "{0} 缺少学习者 {1}，最多落后 {2}。",
+  "The home does not wait for them. Check them and the link to their site.":
+    "主站点不等待它们。请检查它们及站点间的网络。",
+  "The site {0} lags {1} behind {2}.": "站点 {0} 落后 {2} {1}。",
+  "A takeover would lose that much. Check the link to that site.":
+    "接管会丢失这段时间的消息。请检查站点间的网络。",
+  "Start the site {0}. If it is lost, order a takeover on the Sites page.":
+    "请启动站点 {0}。若它已丢失，请在“站点”页接管。",
   "This is normal during a rolling deployment.": "这在滚动发布期间是正常的。",
   "Finish the deployment or roll it back. Messages that wait too long are dropped or become dead letters.":
     "请完成或回滚发布。等待过久的消息会被丢弃或成为死信。",

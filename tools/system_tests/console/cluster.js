@@ -32,7 +32,7 @@ export class Cluster {
   #clients = [];
   #port;
 
-  // Test files run at the same time: each has a `number` of its own, from 0 to 13, for its ports.
+  // Test files run at the same time: each has a `number` of its own, from 0 to 14, for its ports.
   constructor(number) {
     this.#port = +(process.env.PORTS ?? 24000) + number * 80;
     process.on("exit", () => this.#processes.forEach((child) => child.kill("SIGKILL")));
@@ -86,6 +86,7 @@ export class Cluster {
     return client;
   }
 
+  // Returns its process.
   async startNameServer() {
     const port = this.nextPort();
     this.nameServer = `127.0.0.1:${port}`;
@@ -95,6 +96,7 @@ export class Cluster {
       this.#configure(port, { kvConfigPath: join(this.directory, "kv.json") }),
     );
     await this.ready(child, async () => (this.routes = await this.client(this.nameServer)));
+    return child;
   }
 
   // Returns {address, file, process, start, registered} at once.

@@ -28,6 +28,7 @@ const PAGES = {
   message: "messages/broker-a/Orders/1/0?filter=paid",
   settings: "settings",
   nameserver_settings: "settings/nameservers",
+  sites: "sites",
   recover: "recover",
   audit: "audit",
   error: "topics/Ordres",

@@ -135,6 +135,20 @@ test("row 50: Chinese has each sentence about a broker's status, and none that i
   );
 });
 
+test("Chinese has each sentence of a move to another site, and none that is gone", async () => {
+  const known = Object.keys(await read("zh_site_moves.js")).map(withoutValues);
+  const own = literalsOf("site_moves.cc");
+  const all = [...own, ...literalsOf("../client/admin/sites.cc")];
+  assert.deepEqual(
+    own.filter((text) => isSentence(text) && !known.includes(text)),
+    [],
+  );
+  assert.deepEqual(
+    known.filter((format) => !all.some((text) => text.startsWith(format))),
+    [],
+  );
+});
+
 test("row 50: Chinese has each text with its values, and no other", async () => {
   const textsFor = (name) => texts(files.filter((file) => translationsOf(file) === name));
   const values = (text) => (text.match(/{\d}/g) ?? []).sort();

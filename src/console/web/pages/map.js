@@ -58,9 +58,17 @@ function agreement(members) {
   return h(
     "small",
     toned(t`${master.replicasInSync} of ${members.length - 1} replicas in sync`, !whole && "warn"),
-    master.term != null && ` · ${t`Term`} ${master.term}`,
+    master.term != null && ` · ${t`Term`} ${count(master.term)}`,
   );
 }
+
+// The home serves without the learners of another site.
+const toneOf = (members) =>
+  members.every(({ up }) => up)
+    ? "good"
+    : members.every(({ up, far }) => up || far)
+      ? "warn"
+      : "bad";
 
 export async function map() {
   const { nameServers, brokers, laggards: groups } = await get(["overview"]);
@@ -99,12 +107,12 @@ export async function map() {
         column(
           names.map((name) =>
             box(
-              named(name).every(({ up }) => up) ? "good" : "bad",
+              toneOf(named(name)),
               h("b", name),
               named(name)
                 .toSorted((a, b) => leads(b) - leads(a))
                 .map(member),
-              agreement(named(name)),
+              agreement(named(name).filter(({ far }) => !far)),
             ),
           ),
         ),

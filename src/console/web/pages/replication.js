@@ -10,9 +10,12 @@ import { h } from "../dom.js";
 import { bytes, count } from "../format.js";
 import { t } from "../words.js";
 
+const replicaBadge = ({ inSync, far }) =>
+  inSync ? badge(t`In sync`, "good") : far ? badge(t`Learner`) : badge(t`Out of sync`, "warn");
+
 const REPLICA_COLUMNS = [
   plain(t`Address`, "address"),
-  [t`State`, ({ inSync }) => (inSync ? badge(t`In sync`, "good") : badge(t`Out of sync`, "warn"))],
+  [t`State`, replicaBadge],
   figure(t`Offset`, "offset"),
   figure(t`Replication lag`, "behindBytes", bytes),
 ];
@@ -66,12 +69,21 @@ export async function replication(broker) {
   const { mode, logEnd, term, master, replicas, peers, controllers, epochs } = broker.replication;
   const { items } = await get(["brokers"], { q: broker.name, limit: 1000 });
   const all = items.filter(({ name }) => name === broker.name);
+  const shownReplicas = replicas.map((one) => ({
+    ...one,
+    far: all.find(({ address }) => address === one.address)?.far,
+  }));
   const orphaned =
     broker.up &&
     broker.native &&
     broker.role === "slave" &&
     mode !== "CONTROLLER" &&
     !all.some(({ up, id }) => up && id === 0);
+  // The controllers of another site than the home need no in-sync set.
+  const shownControllers = controllers.map((one) => ({
+    ...one,
+    hasInSyncSet: one.hasInSyncSet || broker.far,
+  }));
   return [
     h(
       ".columns",
@@ -80,16 +92,15 @@ export async function replication(broker) {
         facts([
           [t`Mode`, mode],
           [t`End of the log`, count(logEnd)],
-          term != null && [t`Term`, term],
+          term != null && [t`Term`, count(term)],
           master && [t`Replicates from`, master],
         ]),
         orphaned && adminAction(t`Make it the master`, () => promote(broker)),
       ),
-      broker.id === 0 && card(t`Replicas`, table(t`Replicas`, replicas, REPLICA_COLUMNS)),
+      broker.id === 0 && card(t`Replicas`, table(t`Replicas`, shownReplicas, REPLICA_COLUMNS)),
       await Promise.all(
         (broker.id === 0 ? all.filter(({ id }) => id !== 0) : [broker]).map(distance),
       ),
-      peers.length > 0 && card(t`Votes`, table(t`Votes`, peers, PEER_COLUMNS)),
       epochs.length > 0 &&
         card(
           t`Epochs`,
@@ -99,8 +110,9 @@ export async function replication(broker) {
           ]),
         ),
     ),
+    peers.length > 0 && card(t`Votes`, table(t`Votes`, peers, PEER_COLUMNS)),
     controllers.length > 0 &&
-      card(t`Controllers`, table(t`Controllers`, controllers, CONTROLLER_COLUMNS)),
+      card(t`Controllers`, table(t`Controllers`, shownControllers, CONTROLLER_COLUMNS)),
     card(t`Brokers`, brokerTable(all)),
   ];
 }
