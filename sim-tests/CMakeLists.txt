@@ -8,19 +8,19 @@ add_library(rmq_harness STATIC
   harness/checkers/oracle_excuses.cc harness/checkers/oracle_quiet.cc harness/checkers/oracle_waiting.cc
   harness/checkers/promptness.cc harness/checkers/queue_reader.cc harness/checkers/replica_comparison.cc
   harness/checkers/replication_port.cc harness/checkers/same_message.cc
-  harness/checkers/filter_history.cc harness/checkers/parsed_filter.cc
+  harness/checkers/filter_history.cc harness/checkers/parsed_filter.cc harness/checkers/site_witness.cc
   harness/cluster/broker_group.cc harness/cluster/broker_view.cc harness/cluster/cluster.cc
   harness/cluster/cluster_disks.cc harness/cluster/controller_fleet.cc harness/cluster/dialect.cc
   harness/cluster/filter_fleet.cc harness/cluster/fleet.cc harness/cluster/group_shape.cc
   harness/cluster/knobs.cc harness/cluster/log_on_disk.cc harness/cluster/old_store.cc
   harness/cluster/replica_group.cc harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc
-  harness/cluster/users.cc
+  harness/cluster/sites.cc harness/cluster/users.cc
   harness/faults/added_faults.cc harness/faults/deployment.cc harness/faults/disk_damage.cc
   harness/faults/failover_drill.cc harness/faults/fault_plan.cc harness/faults/file_faults.cc
   harness/faults/group_faults.cc harness/faults/growth_faults.cc harness/faults/log_watch.cc
-  harness/faults/mark_watch.cc
+  harness/faults/mark_watch.cc harness/faults/site_faults.cc
   harness/mistakes/ledger.cc harness/mistakes/mistakes.cc harness/mistakes/recovery_check.cc
-  harness/mistakes/runbook.cc
+  harness/mistakes/runbook.cc harness/mistakes/site_operator.cc
   harness/model/availability_rule.cc harness/model/dedup_windows.cc harness/model/known_records.cc
   harness/model/lease_rule.cc harness/model/lock_rule.cc harness/model/metadata_rule.cc harness/model/model.cc
   harness/model/offset_rule.cc harness/model/proxied_acks.cc harness/model/read_rule.cc
@@ -41,7 +41,7 @@ add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::controller rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
 find_package(OpenSSL 3.0 REQUIRED)
-target_link_libraries(rmq_harness PUBLIC rmq::tls PRIVATE rmq::http_for_test OpenSSL::SSL)
+target_link_libraries(rmq_harness PUBLIC rmq::tls PRIVATE rmq::http_for_test rmq::mqadmin_commands OpenSSL::SSL)
 if(NOT RMQ_LIBCXX)  # kBuildHasProxies
   target_sources(rmq_harness PRIVATE
     harness/cluster/proxies.cc harness/workloads/grpc_pop_channel.cc harness/workloads/grpc_producer.cc

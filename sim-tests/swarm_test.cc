@@ -1,4 +1,5 @@
 // SWARM-1. A few seeds of the swarm in every test run; CI hunts with thousands (rmq-sim hunt).
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <openssl/bio.h>
 #include <openssl/conf.h>
@@ -107,6 +108,16 @@ uint64_t FirstSeedWith(const std::set<std::string_view>& traits) {
 TEST(Swarm, NoMistakeOfAnOperatorDestroysAMessageInAnyMode) {
   for (const std::string_view mode : {"pair", "dledger", "controller"}) {
     EXPECT_GT(ExpectClean(FirstSeedWith({"mistakes", mode})).owed_after_mistakes, 20U) << mode;
+  }
+}
+
+// SWARM-97, SWARM-98, SWARM-99, SWARM-100, ORACLE-125, ORACLE-126, ORACLE-127, ORACLE-128,
+// ORACLE-129.
+TEST(Swarm, NoTakeoverOfASiteDestroysAMessageInEitherMode) {
+  for (const std::string_view mode : {"dledger", "controller"}) {
+    const SwarmReport report = ExpectClean(FirstSeedWith({"sites", mode}));
+    EXPECT_GT(report.owed_after_mistakes, 20U) << mode;
+    EXPECT_THAT(report.Summary(), testing::HasSubstr("[take over a ")) << mode;
   }
 }
 

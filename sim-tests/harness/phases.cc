@@ -7,6 +7,7 @@
 #include "harness/checkers/replica_comparison.h"
 #include "harness/checkers/replication_port.h"
 #include "harness/cluster/proxies.h"
+#include "harness/cluster/sites.h"
 #include "harness/faults/deployment.h"
 #include "harness/faults/failover_drill.h"
 #include "harness/retry.h"
@@ -56,14 +57,13 @@ Phases::Phases(Workload& workload)
 
 // No fault can undo what all replicas have.
 void Phases::SetUp(Context& ctx) {
-  sim::SimNetwork& network = cluster_.sim().network();
-  const sim::NetworkOptions weather = network.options();
-  network.SetOptions({});
+  const sim::NetworkOptions weather = cluster_.sim().network().options();
+  SetWeather(cluster_, {});
   cluster_.HealAndWait(ctx, kConverge);
   workload_.SetUpEverywhere(ctx);
   (void)ctx.SleepFor(kOffsetsReplicated);
   cluster_.PollGroupsRarely(false);
-  network.SetOptions(weather);
+  SetWeather(cluster_, weather);
 }
 
 void Phases::Storm(Context& ctx, FaultPlan& faults) {
@@ -98,7 +98,7 @@ void Phases::Heal(Context& ctx) {
   sim::SimNetwork& network = cluster_.sim().network();
   network.Heal();
   const sim::NetworkOptions weather = network.options();
-  network.SetOptions({});
+  SetWeather(cluster_, {});
   workload_.Heal();
   cluster_.HealAndWait(ctx, kConverge);
   nanoseconds revival = kRevival + cluster_.bad_log_sectors() * kBadSectorPassed;
@@ -119,7 +119,7 @@ void Phases::Heal(Context& ctx) {
   workload_.CheckRevival(ctx, revival);
   oracle_.topics().Settle(cluster_.sim().Now());
   // A torn connection deposes a leader, and the checks below need one master.
-  if (!cluster_.has_replicas()) network.SetOptions(weather);
+  if (!cluster_.has_replicas()) SetWeather(cluster_, weather);
   (void)ctx.SleepUntil(healed + kHealedWork);  // What is acked here needs no excuse.
   workload_.StopProducers(ctx, kStopTime);
   operator_.Kill();

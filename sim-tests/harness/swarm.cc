@@ -64,7 +64,8 @@ sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& aud
   // otherwise than its seed.
   const std::set<std::string_view> traits = TraitsOfSeed(options.seed);
   const bool needs_info = options.replay != nullptr || options.suffix_key != nullptr ||
-                          traits.contains("retention") || traits.contains("mistakes");
+                          traits.contains("retention") || traits.contains("mistakes") ||
+                          traits.contains("sites");
   world.log_level = std::min(LevelOfSink(options),
                              needs_info ? runtime::LogLevel::kInfo : runtime::LogLevel::kWarn);
   world.trace_sink = options.trace_sink;
@@ -100,6 +101,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   // SWARM-20.
   const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
   if (twin == Twin::kNone) servers.shapes = DrawShapes(draws);
+  DrawSites(draws, servers);
   if (std::ranges::any_of(servers.shapes, &GroupShape::has_controllers)) {
     servers.controllers = draws.Chance("cluster: one controller", sim::kNoObject, 1, 4) ? 1 : 3;
   }
@@ -169,7 +171,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   phases.End(ctx, outage);
   const bool may_go_on =
       twin == Twin::kNone && !cluster.options().large_files && cluster.disks_are_whole();
-  const bool has_mistakes = may_go_on && DrawMistakes(draws);
+  const bool has_mistakes = may_go_on && (cluster.has_sites() || DrawMistakes(draws));
   if (may_go_on && !has_mistakes && !cluster.has_replicas() &&
       draws.Chance("phase: accident", sim::kNoObject, 7, 8)) {
     phases.Accident(ctx);
@@ -240,12 +242,15 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   sim::TraceHash hash;
   sim::Draws draws(seed, hash);
   std::set<std::string_view> traits;
-  for (const GroupShape& shape : DrawShapes(draws)) {
+  ClusterOptions servers;
+  servers.shapes = DrawShapes(draws);
+  DrawSites(draws, servers);
+  for (const GroupShape& shape : servers.shapes) {
+    if (shape.has_sites()) traits.insert("sites");
     if (shape.size > 1 && !shape.elects()) traits.insert("pair");
     if (shape.elects()) traits.insert(shape.is_dledger() ? "dledger" : "controller");
   }
   const bool is_alone = traits.empty();
-  ClusterOptions servers;
   DrawAccess(draws, servers);
   if (servers.closed) traits.insert("closed");
   if (servers.open_broker.has_value()) traits.insert("mixed");
@@ -253,7 +258,7 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   const Plan plan = DrawPlan(draws, {});
   if (plan.has_proxies) traits.insert("grpc");
   if (DrawRetention(draws)) traits.insert("retention");
-  if (DrawMistakes(draws)) traits.insert("mistakes");
+  if (!traits.contains("sites") && DrawMistakes(draws)) traits.insert("mistakes");
   if (std::ranges::any_of(plan.topics, [](const TopicPlan& topic) {
         return topic.is_purged || topic.is_deleted;
       })) {

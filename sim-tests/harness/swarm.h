@@ -73,11 +73,11 @@ using World = std::function<SwarmReport(const SwarmOptions&)>;
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group, controller mode;
 // and whether it has network executors, access control, an open broker beside a closed one, TLS,
-// proxies, retention, purges or deletions of its topics, lite topics, and an operator's mistakes.
-// "growth" comes alone.
-inline constexpr std::array<std::string_view, 14> kSeedTraits = {
-    "alone", "pair",      "dledger", "threads",    "closed", "mixed", "tls",
-    "grpc",  "retention", "changes", "controller", "growth", "lite",  "mistakes"};
+// proxies, retention, purges or deletions of its topics, lite topics, a second site, and an
+// operator's mistakes. "growth" comes alone.
+inline constexpr std::array<std::string_view, 15> kSeedTraits = {
+    "alone",     "pair",    "dledger",    "threads", "closed", "mixed",    "tls",  "grpc",
+    "retention", "changes", "controller", "growth",  "lite",   "mistakes", "sites"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

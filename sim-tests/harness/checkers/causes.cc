@@ -114,18 +114,31 @@ bool WasGivenOne(Cause cause, Cluster& cluster, int node) {
     case Cause::kLostData:
       return HasLostData(cluster, node);
     case Cause::kReplacedController:
-      return cluster.controllers().had_disk_replaced();
+      return cluster.ControllersAt(cluster.SiteOf(node)).had_disk_replaced();
     case Cause::kPromotion:
       return !cluster.shape(broker).elects() && WasGivenOne(Cause::kFailover, cluster, node);
     case Cause::kMistake:
       return cluster.HadMistake(broker);
+    case Cause::kTakeover:
+      return cluster.group(broker) != nullptr && cluster.group(broker)->had_takeover();
   }
   return false;
 }
 
-std::vector<int> NodesBehind(const Cluster& cluster, const Subject& subject) {
+// ORACLE-125. Controllers that have lost their sets need the votes of all members (SITE-5).
+bool DependsOnSecondSite(Cluster& cluster, int broker, const Subject& subject) {
+  return subject.involves_all_servers || subject.involves_far_site ||
+         cluster.group(broker)->has_moved() ||
+         (cluster.shape(broker).has_controllers() && cluster.controllers().had_disk_replaced());
+}
+
+std::vector<int> NodesBehind(Cluster& cluster, const Subject& subject) {
   std::vector<int> nodes;
   for (int node = 0; node < cluster.node_count(); ++node) {
+    if (cluster.SiteOf(node) == kSecondSite &&
+        !DependsOnSecondSite(cluster, cluster.BrokerOf(node), subject)) {
+      continue;
+    }
     if (subject.involves_all_servers ||
         Cluster::BrokerName(cluster.BrokerOf(node)) == subject.broker) {
       nodes.push_back(node);
@@ -136,13 +149,12 @@ std::vector<int> NodesBehind(const Cluster& cluster, const Subject& subject) {
 
 sim::Simulation::Machines MachinesBehind(Cluster& cluster, const Subject& subject) {
   sim::Simulation::Machines machines;
-  bool has_controllers = false;
   for (const int node : NodesBehind(cluster, subject)) {
     machines.push_back(&cluster.broker_machine(node));
-    has_controllers |= cluster.shape(cluster.BrokerOf(node)).has_controllers();
-  }
-  if (has_controllers) {
-    std::ranges::copy(cluster.controllers().machines(), std::back_inserter(machines));
+    if (!cluster.shape(cluster.BrokerOf(node)).has_controllers()) continue;
+    for (sim::Machine* controller : cluster.ControllersAt(cluster.SiteOf(node)).machines()) {
+      if (std::ranges::count(machines, controller) == 0) machines.push_back(controller);
+    }
   }
   for (int i = 0; subject.involves_name_servers && i < cluster.name_server_count(); ++i) {
     machines.push_back(&cluster.name_server_machine(i));
@@ -193,6 +205,10 @@ bool WasGiven(Cause causes, Cluster& cluster, int node) {
                                 kInterruptedIndexCut | kUnfinishedRebuild | kDiskFaultInGroup;
   if ((std::to_underlying(causes) & std::to_underlying(kOfMistakes)) != 0) {
     causes = causes | kMistake;
+  }
+  // A takeover is a failover that may lose messages.
+  if ((std::to_underlying(causes) & std::to_underlying(kFailover | kLostMessages)) != 0) {
+    causes = causes | kTakeover;
   }
   for (uint32_t bit = 1; bit != 0; bit <<= 1U) {
     if (WasGivenOne(Cause{std::to_underlying(causes) & bit}, cluster, node)) return true;

@@ -38,6 +38,7 @@ enum class Cause : uint32_t {
   kMistake = 1 << 22,             // An operator has made a mistake with its broker.
   kPromotion = 1 << 23,           // of a slave by the operator
   kUnfinishedRebuild = 1 << 24,   // a crash while the checkpoint covered no queues
+  kTakeover = 1 << 25,  // An operator has let the other site of its replica group take over.
 };
 
 constexpr Cause operator|(Cause one, Cause other) {

@@ -58,7 +58,7 @@ std::optional<std::string> DiskWitness::TooFewHold(int broker, int64_t offset, T
                                                    const Holds& holds) {
   const GroupShape shape = cluster_.shape(broker);
   const bool members_change = shape.is_dledger() && cluster_.group(broker)->members_change();
-  const int counted = shape.is_dledger() && !members_change ? shape.voters() : shape.size;
+  const int counted = members_change || shape.switches ? shape.size : shape.voters();
   size_t needed =
       shape.mode == GroupMode::kAsyncMaster ? 1 : static_cast<size_t>(counted - shape.spare_slaves);
   if (shape.is_dledger() && !members_change) needed = needed / 2 + 1;

@@ -74,6 +74,7 @@ struct Subject {
   Tick role_change{-1};  // the last change of the master or the members, or the request for one
   bool involves_name_servers = false;
   bool involves_all_servers = false;  // of all replica groups
+  bool involves_far_site = false;     // The request went to a member there.
   bool meets_small_limit = false;     // The run has lowered a setting that explains it.
 };
 

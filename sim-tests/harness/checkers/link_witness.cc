@@ -233,11 +233,19 @@ void LinkWitness::OnVote(const Pipe& asking, const ha::Reply& reply) {
 void LinkWitness::OnLead(int leader, int64_t term) {
   Campaign& campaign = members_[leader].campaigns[term];
   if (std::exchange(campaign.announced, true)) return;
+  const std::vector<int> nodes = cluster_.NodesOf(cluster_.BrokerOf(leader));
+  // The only voter has asked nobody.
+  campaign.voters.insert(
+      MemberId(static_cast<int>(std::ranges::find(nodes, leader) - nodes.begin())));
   const ha::ReplicaState state =
       ReadReplicaFile(cluster_.broker_machine(leader), LogOnDisk::Layer::kDurable);
   if (state.term > term) return;  // It may follow another leader by now.
-  const raft::Configuration* members = ha::LastConfiguration(state.epochs);
-  if (members == nullptr || state.epochs.back().term != term) {
+  // The only voter may have changed the members before it reaches another one.
+  std::vector<ha::Epoch> epochs = state.epochs;
+  const auto first = std::ranges::find(epochs, term, &ha::Epoch::term);
+  if (first != epochs.end()) epochs.erase(std::next(first), epochs.end());
+  const raft::Configuration* members = ha::LastConfiguration(epochs);
+  if (members == nullptr || epochs.back().term != term) {
     return Report(leader, fmt::format("leads before its epoch is durable (term {})", term));
   }
   const raft::Ids voters = members->Voters();

@@ -63,11 +63,11 @@ constexpr auto kCausesOfEvents = std::to_array<CausesOfEvent>({
     // Replicas.
     {"ha.master-fenced", kFailover},
     {"ha.elected-after-loss", kLossAtAMember | kFailedRead},
-    {"ha.site-takes-over", kMistake},
+    {"ha.site-takes-over", kTakeover},
     {"ha.log-copied-anew", kRetention},
     // Alarms (ORACLE-117). Operators delete topics in each seed, which explains
     // broker.topic-deleted. HasCause judges ha.settings-differ by the key that it names.
-    {"ha.acknowledged-records-cut", kShorterLeader | kMistake},
+    {"ha.acknowledged-records-cut", kShorterLeader | kTakeover | kMistake},
     {"ha.store-went-back", kLostData | kMistake},
     {"ha.controllers-went-back", kReplacedController | kMistake},
     {"ha.settings-differ", kMistake},

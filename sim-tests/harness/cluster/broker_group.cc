@@ -7,6 +7,7 @@
 
 #include "client/admin/admin_controller.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/sites.h"
 #include "runtime/gate.h"
 
 namespace rmq::simtest {
@@ -23,7 +24,8 @@ BrokerGroup::BrokerGroup(Cluster& cluster, Oracle& oracle, GroupShape shape, std
       oracle_(oracle),
       shape_(shape),
       nodes_(std::move(nodes)),
-      members_(nodes_.size()) {
+      members_(nodes_.size()),
+      members_change_(shape.switches) {
   if (shape_.waits_for_all()) oracle_.KeepsAcknowledged(name());
   UpdateConfigFile(designated_);
 }
@@ -31,12 +33,7 @@ BrokerGroup::BrokerGroup(Cluster& cluster, Oracle& oracle, GroupShape shape, std
 KeyValues BrokerGroup::KeysForStart(int member) {
   Member& own = members_[member];
   if (own.lacks_data_since.has_value()) own.lacks_data_since = cluster_.sim().Now();
-  if (shape_.is_dledger()) {
-    return {{"enableDLegerCommitLog", "true"},
-            {"dLegerPeers", FirstPeers()},
-            {"dLegerSelfId", MemberId(member)}};
-  }
-  if (shape_.has_controllers()) return cluster_.controllers().BrokerKeys();
+  if (shape_.elects()) return KeysOfElected(member);
   if (!keeps_old_files_) UpdateConfigFile(member);
   const bool is_master = own.file_says_master;
   // It is promoted once more, and two promotions at a time would make two masters of one term.
@@ -47,6 +44,22 @@ KeyValues BrokerGroup::KeysForStart(int member) {
   if (member == designated_ && own.disk_is_new) {
     keys.emplace_back("recoverFromSlave", HaAddress(machine((member + 1) % size())));
   }
+  return keys;
+}
+
+KeyValues BrokerGroup::KeysOfElected(int member) {
+  KeyValues keys = {{"enableDLegerCommitLog", "true"},
+                    {"dLegerPeers", FirstPeers()},
+                    {"dLegerSelfId", MemberId(member)}};
+  if (shape_.has_controllers()) keys = ControllersOf(member).BrokerKeys();
+  if (!shape_.has_sites()) return keys;
+  // SWARM-97.
+  keys.emplace_back("zone", shape_.SiteOf(member));
+  if (shape_.has_controllers() && member >= shape_.voters())
+    keys.emplace_back("asyncLearner", "true");
+  const uint64_t priority =
+      cluster_.sim().draws().Draw("start: election priority", node(member), 4);
+  if (priority > 0) keys.emplace_back("brokerElectionPriority", fmt::to_string(priority));
   return keys;
 }
 
@@ -83,7 +96,9 @@ void BrokerGroup::Poll(Context& ctx, int member) {
 void BrokerGroup::PolledElected(Context& ctx, int member) {
   const ha::ReplicaState note = ReadReplicaFile(machine(member));
   CheckOneLeaderPerTerm(note);
-  if (note.log_intact && (shape_.is_dledger() || IsInStoredSets(member))) MarkIntact(member);
+  const bool joins_set =
+      shape_.has_controllers() && shape_.SiteOf(member) == shape_.SiteOf(master_);
+  if (note.log_intact && (!joins_set || IsInStoredSets(member))) MarkIntact(member);
   if (WaitsForLostDisk(member)) ForceElection(ctx, note.broker_id);
   const int64_t term = TermLedBy(note, member);
   if (!members_[member].status.master || term == 0 || term < master_term_) return;
@@ -91,8 +106,24 @@ void BrokerGroup::PolledElected(Context& ctx, int member) {
   master_ = member;
   if (std::exchange(master_term_, term) != term) master_ends_.clear();
   master_ends_[members_[member].status.master_commit_log_max_offset] = members_[member].polled_at;
-  if (shape_.is_dledger() && restores_members_ && !HasFirstMembers(note))
+  if (restores_members_) RestoreHomeAndVoters(ctx, note);
+}
+
+// `note` is the master's. The next poll shows whether the request has taken effect.
+void BrokerGroup::RestoreHomeAndVoters(Context& ctx, const ha::ReplicaState& note) {
+  if (has_moved_ && members_[master_].status.home != kFirstHome) {
+    const int broker = cluster_.BrokerOf(node(0));
+    static_cast<void>(MoveToSite(ctx, *client_, MoveOf(broker, kFirstHome), seconds(0)));
+  } else if (shape_.is_dledger() && !HasFirstMembers(note)) {
     SetPeers(ctx, FirstPeers());
+  }
+}
+
+bool BrokerGroup::AllowSwitch() {
+  if (!has_moved_ && !all_logs_intact()) return false;
+  has_moved_ = true;
+  restores_members_ = false;
+  return true;
 }
 
 // SWARM-35.
@@ -100,7 +131,7 @@ bool BrokerGroup::WaitsForLostDisk(int member) const {
   const Member& own = members_[member];
   return shape_.has_controllers() && !own.disk_is_new && cluster_.DiskHasEverFailed(node(member)) &&
          own.status.waiting.value_or("").contains("this member may have lost data") &&
-         std::ranges::any_of(members_, &Member::disk_is_new);
+         std::ranges::any_of(members_ | std::views::take(shape_.voters()), &Member::disk_is_new);
 }
 
 void BrokerGroup::ForceElection(Context& ctx, int64_t broker_id) {
@@ -170,7 +201,8 @@ bool BrokerGroup::all_logs_intact() const {
 }
 
 bool BrokerGroup::IsSettled(Tick since) const {
-  if (!all_logs_intact() || members_[master_].status.in_sync_slave_nums != size() - 1) return false;
+  if (!all_logs_intact() || !ShowsAllInSync(members_[master_].status, shape_)) return false;
+  if (shape_.SiteOf(master_) == kSecondSite) return false;
   for (int member = 0; member < size(); ++member) {
     const Member& own = members_[member];
     if (own.polled_at < since || own.status.master != (member == master_)) return false;
@@ -180,7 +212,7 @@ bool BrokerGroup::IsSettled(Tick since) const {
   if (!shape_.elects()) return true;
   if (TermLedBy(ReadReplicaFile(machine(master_)), master_) != master_term_) return false;
   if (shape_.has_controllers()) {
-    return std::ranges::all_of(std::views::iota(0, size()),
+    return std::ranges::all_of(std::views::iota(0, shape_.voters()),
                                [this](int member) { return IsInStoredSets(member); });
   }
   const KeyValues& keys = cluster_.options().broker_keys;
@@ -193,7 +225,7 @@ bool BrokerGroup::IsSettled(Tick since) const {
 // --- loss of data ---
 
 bool BrokerGroup::IsInStoredSets(int member) const {
-  return cluster_.controllers().AllHaveInSync(name(), ReadReplicaFile(machine(member)).store_id);
+  return ControllersOf(member).AllHaveInSync(name(), ReadReplicaFile(machine(member)).store_id);
 }
 
 bool BrokerGroup::HasSuccessor(int member) const {
@@ -227,6 +259,10 @@ Tick BrokerGroup::LastPollUpTo(int64_t master_end) const {
 
 // SWARM-35.
 bool BrokerGroup::MarkLacking(int member, bool keeps_disk) {
+  // SWARM-99.
+  if (has_moved_ && shape_.is_dledger() && shape_.learners == 1 && member == size() - 1)
+    return false;
+  if (shape_.switches && shape_.has_controllers() && !keeps_disk) return false;
   const int bearable = shape_.is_dledger() && !members_change_ ? shape_.voters() / 2 : 1;
   int others = 0;
   for (int i = 0; i < size(); ++i) others += i != member && members_[i].lacks_data_since ? 1 : 0;

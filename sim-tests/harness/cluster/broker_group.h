@@ -68,6 +68,19 @@ class BrokerGroup {
   // From now on ChangeMembers may be called, so one member at a time may lack data.
   void ExpectChangesOfMembers() { members_change_ = true; }
 
+  // The operator is about to order a switch of sites. The replica group stays where that leads
+  // until RestoreMembers. False: SWARM-99 forbids it.
+  bool AllowSwitch();
+  // The operator is about to let the other site take over.
+  void NoteTakeover() { had_takeover_ = has_moved_ = true; }
+  [[nodiscard]] bool had_takeover() const { return had_takeover_; }
+  // False: the second site has had only learners so far.
+  [[nodiscard]] bool has_moved() const { return has_moved_; }
+  // Those of the member's site.
+  [[nodiscard]] ControllerFleet& ControllersOf(int member) const {
+    return cluster_.ControllersAt(shape_.SiteOf(member));
+  }
+
   // Polls since `since` show that all members follow one master, lack nothing, and vote as at
   // first.
   bool IsSettled(Tick since) const;
@@ -97,7 +110,9 @@ class BrokerGroup {
     std::optional<KeptLog> kept_by_power_cut;  // its last one, with ASYNC_FLUSH
   };
 
+  KeyValues KeysOfElected(int member);
   void Poll(Context& ctx, int member);
+  void RestoreHomeAndVoters(Context& ctx, const ha::ReplicaState& note);
   void PolledElected(Context& ctx, int member);
   [[nodiscard]] bool WaitsForLostDisk(int member) const;
   void ForceElection(Context& ctx, int64_t broker_id);
@@ -135,6 +150,10 @@ class BrokerGroup {
   std::map<int64_t, int64_t> first_epoch_of_term_;
   bool members_change_ = false;
   bool restores_members_ = false;
+
+  // Sites.
+  bool has_moved_ = false;
+  bool had_takeover_ = false;
 
   // Master and slave.
   int designated_ = 0;  // the member that the operator wants as the master

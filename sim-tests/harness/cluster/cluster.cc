@@ -11,6 +11,7 @@
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/loot.h"
+#include "harness/cluster/sites.h"
 #include "harness/cluster/users.h"
 #include "harness/faults/file_faults.h"
 #include "namesrv/name_server.h"
@@ -94,6 +95,9 @@ Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
   KeyValues keys = AccessKeys();
   if (AuthenticatesRoutes(options_)) keys.emplace_back("routeAuthenticationEnabled", "true");
   controllers_ = std::make_unique<ControllerFleet>(sim, oracle, options_.controllers, keys);
+  far_controllers_ = std::make_unique<ControllerFleet>(
+      sim, oracle, has_sites() ? options_.controllers : 0, keys, "controller-west");
+  ChangeSiteLink(*this, options_.site_link);
   for (int node = 0; node < node_count(); ++node) {
     if (group(BrokerOf(node)) == nullptr) continue;
     broker_machine(node).disk().WatchRemovals(
@@ -116,6 +120,12 @@ void Cluster::PublishPorts() {
 
 Cluster::~Cluster() {
   oracle_.Watch(nullptr);
+}
+
+sim::Simulation::Machines Cluster::ControllerMachines() const {
+  sim::Simulation::Machines machines = controllers_->machines();
+  std::ranges::copy(far_controllers_->machines(), std::back_inserter(machines));
+  return machines;
 }
 
 GroupShape Cluster::shape(int broker) const {
@@ -242,6 +252,7 @@ MessageQueue Cluster::WaitingQueue(MessageQueue queue, int32_t level) const {
 
 void Cluster::StartAll() {
   controllers_->StartAll();
+  far_controllers_->StartAll();
   for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
   for (int i = 0; i < node_count(); ++i) StartBroker(i);
 }
@@ -476,6 +487,7 @@ void Cluster::HealAndWait(Context& ctx, nanoseconds at_most) {
   };
   while (ctx.Now() < deadline) {
     controllers_->StartAll();
+    far_controllers_->StartAll();
     for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
     for (int i = 0; i < node_count(); ++i) StartBroker(i);
     if (!all_serve()) {
@@ -515,6 +527,7 @@ void Cluster::StopAll(Context& ctx, nanoseconds at_most) {
   for (Node& node : brokers_) wait_for(node, node.machine->name());
   stops_all_ = false;
   controllers_->StopAll();
+  far_controllers_->StopAll();
   for (int i = 0; i < name_server_count(); ++i) StopNameServer(i);
   for (int i = 0; i < name_server_count(); ++i) {
     wait_for(name_servers_[At(i)], fmt::format("ns-{}", i));

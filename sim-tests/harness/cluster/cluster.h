@@ -70,7 +70,8 @@ struct ClusterOptions {
   std::vector<GroupShape> shapes;  // by broker; those behind its end are single
   bool closed = false;             // SWARM-46: access control is on
   std::optional<OpenBroker> open_broker;
-  int controllers = 0;  // for the groups in controller mode
+  int controllers = 0;        // for the groups in controller mode, at each site
+  sim::LinkChange site_link;  // between the sites
   KeyValues name_server_keys;
   std::optional<PublishedPorts> published;
 };
@@ -209,6 +210,19 @@ class Cluster {
   sim::Machine& name_server_machine(int number) { return *name_servers_[At(number)].machine; }
 
   ControllerFleet& controllers() { return *controllers_; }
+  // Only kSecondSite has other controllers than those above.
+  ControllerFleet& ControllersAt(std::string_view site) {
+    return site == kSecondSite ? *far_controllers_ : *controllers_;
+  }
+  // Of both sites.
+  [[nodiscard]] sim::Simulation::Machines ControllerMachines() const;
+  [[nodiscard]] bool has_sites() const {
+    return std::ranges::any_of(options_.shapes, &GroupShape::has_sites);
+  }
+  // Empty if its replica group has no second site.
+  [[nodiscard]] std::string_view SiteOf(int number) const {
+    return shape(BrokerOf(number)).SiteOf(brokers_[At(number)].member);
+  }
 
   // With which its operators and servers sign. All three are empty unless it is closed.
   access::Credentials credentials() const {
@@ -354,6 +368,7 @@ class Cluster {
   std::vector<std::unique_ptr<BrokerGroup>> groups_;  // by broker
   std::vector<std::unique_ptr<Loot>> loot_;           // by broker
   std::unique_ptr<ControllerFleet> controllers_;      // never null
+  std::unique_ptr<ControllerFleet> far_controllers_;  // never null
   const int64_t log_file_size_;
   DiskWitness witness_;
   // Broker, offset and id of each record that retention has taken from a member.

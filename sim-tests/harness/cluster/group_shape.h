@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "ha/node.h"
 #include "sim/disk.h"
@@ -13,11 +14,17 @@ namespace rmq::simtest {
 
 enum class GroupMode : uint8_t { kDLedger, kSyncMaster, kAsyncMaster, kController };
 
+// SWARM-97. The zones of a cluster with two sites.
+inline constexpr std::string_view kFirstHome = "east";
+inline constexpr std::string_view kSecondSite = "west";
+
 struct GroupShape {
   GroupMode mode = GroupMode::kAsyncMaster;
-  int size = 1;          // 1: a single broker
-  int learners = 0;      // of a DLedger group: its last members
-  int spare_slaves = 0;  // of a SYNC_MASTER: it waits for so many fewer than it has
+  int size = 1;                   // 1: a single broker
+  int learners = 0;               // its last members
+  int spare_slaves = 0;           // of a SYNC_MASTER: it waits for so many fewer than it has
+  bool learners_are_far = false;  // They are at kSecondSite, and the others at kFirstHome.
+  bool switches = false;          // The operator switches its site in the fault phase.
 
   bool is_dledger() const { return mode == GroupMode::kDLedger; }
   bool has_controllers() const { return mode == GroupMode::kController; }
@@ -25,6 +32,12 @@ struct GroupShape {
   // Whether each slave has each acknowledged message.
   bool waits_for_all() const { return mode == GroupMode::kSyncMaster && spare_slaves == 0; }
   int voters() const { return size - learners; }
+  [[nodiscard]] bool has_sites() const { return learners_are_far; }
+  // Empty without sites.
+  [[nodiscard]] std::string_view SiteOf(int member) const {
+    if (!has_sites()) return {};
+    return member < voters() ? kFirstHome : kSecondSite;
+  }
 };
 
 // The brokerRole of the master. REQUIRES: the mode does not elect.

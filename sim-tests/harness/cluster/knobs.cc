@@ -195,6 +195,25 @@ std::vector<GroupShape> DrawShapes(sim::Draws& draws) {
   return shapes;
 }
 
+void DrawSites(sim::Draws& draws, ClusterOptions& options) {
+  if (std::ranges::none_of(options.shapes, &GroupShape::elects) ||
+      draws.Draw("cluster: sites", sim::kNoObject, 3) != 1) {
+    return;
+  }
+  const bool switches = draws.Chance("cluster: sites switch", sim::kNoObject, 1, 2);
+  for (size_t broker = 0; broker < options.shapes.size(); ++broker) {
+    GroupShape& shape = options.shapes[broker];
+    if (!shape.elects()) continue;
+    shape.learners = Pick(draws, "cluster: far learners", broker, {1, 1, 2, 2, 3});
+    shape.size = (shape.is_dledger() ? 3 : 2) + shape.learners;
+    shape.learners_are_far = true;
+    shape.switches = switches;
+  }
+  options.site_link = {
+      .latency = milliseconds(Pick(draws, "cluster: site latency", {1, 5, 25, 50})),
+      .bytes_per_second = Pick<uint64_t>(draws, "cluster: site bandwidth", {0, 0, 1'000'000})};
+}
+
 void DrawAccess(sim::Draws& draws, ClusterOptions& options) {
   options.closed = draws.Draw("cluster: closed", sim::kNoObject, 6) == 1;
   if (!options.closed) return;

@@ -13,6 +13,8 @@ ClusterOptions DrawCluster(sim::Draws& draws);
 // SWARM-86. Changes a setting of a running broker now and then, until `ctx` ends.
 void ChangeSettings(Context& ctx, Cluster& cluster);
 std::vector<GroupShape> DrawShapes(sim::Draws& draws);
+// SWARM-97. It may give the replica groups with elections in `options` a second site.
+void DrawSites(sim::Draws& draws, ClusterOptions& options);
 // SWARM-46, SWARM-51.
 void DrawAccess(sim::Draws& draws, ClusterOptions& options);
 // SWARM-46, for a cluster with access control.

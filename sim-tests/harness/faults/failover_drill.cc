@@ -102,7 +102,10 @@ class FailoverDrill {
       (member < group_.shape().voters() && member != master_ ? voters : learners).insert(member);
     }
     RMQ_TRY(Commit(master_, 2));
-    if (group_.shape().has_controllers()) return ElectMember(ctx_, cluster_, group_, replica_, 0);
+    if (group_.shape().has_controllers()) {
+      const int last = group_.shape().voters() - 1;
+      return ElectMember(ctx_, cluster_, group_, master_ == last ? last - 1 : last, 0);
+    }
     group_.ChangeMembers(ctx_, voters, learners);
     return {};
   }

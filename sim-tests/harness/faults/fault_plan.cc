@@ -4,6 +4,8 @@
 
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/knobs.h"
+#include "harness/cluster/sites.h"
+#include "harness/faults/site_faults.h"
 #include "harness/occasions.h"
 #include "runtime/gate.h"
 #include "sim/disk.h"
@@ -139,7 +141,9 @@ void FaultPlan::DrawHabitsOfOperator() {
   for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
     BrokerGroup* group = cluster_.group(broker);
     if (group == nullptr) continue;
-    if (group->shape().is_dledger()) {
+    // SWARM-99: a backup may be of a time at which its member was the only voter.
+    if (group->shape().switches) continue;
+    if (group->shape().is_dledger() && !group->shape().has_sites()) {
       if (draws.Draw("storm: members change", broker, 2) == 1) group->ExpectChangesOfMembers();
     } else if (!group->shape().elects() && draws.Draw("storm: old config files", broker, 2) == 1) {
       group->KeepOldConfigFiles();
@@ -161,6 +165,12 @@ void FaultPlan::Run(Context& ctx) {
     faults.Spawn("fault", [this, event](Context& own) { CarryOut(own, event); });
   }
   faults.Spawn("settings", [this](Context& own) { ChangeSettings(own, cluster_); });
+  if (cluster_.has_sites()) {
+    faults.Spawn("sites", [this](Context& own) {
+      const sim::Machine& far = *MachinesAt(cluster_, kSecondSite).back();
+      DisturbSites(own, cluster_, [&](const char* name) { Count(name, far, nanoseconds(0)); });
+    });
+  }
   faults.Wait();
   (void)ctx.SleepUntil(end);
   added.Close(ctx);
@@ -528,7 +538,7 @@ void FaultPlan::StrikeGroup(Context& ctx, const Event& event) {
 }
 
 void FaultPlan::Isolate(Context& ctx, const char* name, sim::Machine& machine, nanoseconds lasts) {
-  sim::Simulation::Machines others = cluster_.controllers().machines();
+  sim::Simulation::Machines others = cluster_.ControllerMachines();
   for (int i = 0; i < cluster_.node_count(); ++i) others.push_back(&cluster_.broker_machine(i));
   for (int i = 0; i < cluster_.name_server_count(); ++i) {
     others.push_back(&cluster_.name_server_machine(i));

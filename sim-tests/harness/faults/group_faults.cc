@@ -191,7 +191,7 @@ class GroupFaultRun {
 
   // SWARM-70. Three bits of the choice say which controllers fail.
   void FailControllers() {
-    ControllerFleet& fleet = cluster_.controllers();
+    ControllerFleet& fleet = group_.ControllersOf(member_);
     std::vector<int> chosen;
     sim::Simulation::Machines machines;
     for (int i = 0; i < fleet.size(); ++i) {
@@ -208,7 +208,7 @@ class GroupFaultRun {
       return;
     }
     // Empty witnesses need each known copy, so no member may lack its disk (CONTROLLER-11).
-    const bool loses_disks = kind == 1 && AllGroupsAreIntact();
+    const bool loses_disks = kind == 1 && AllGroupsAreIntact() && !group_.shape().switches;
     for (const int i : chosen)
       loses_disks ? fleet.LoseDisk(i) : kind == 2 ? fleet.Kill(i) : fleet.PowerCut(i);
     count_(loses_disks ? "lose disks of controllers" : "crash controllers");
@@ -241,10 +241,11 @@ class GroupFaultRun {
   // SWARM-70. If the member restarts or the controllers lose their disks meanwhile, the request
   // would force an election that loses messages (CONTROLLER-13). A restart withdraws it.
   void Elect() {
-    if (!group_.all_logs_intact()) return;
+    if (!group_.all_logs_intact() || group_.shape().switches) return;
     ControllerFleet& fleet = cluster_.controllers();
     const int controller = static_cast<int>(fault_.choice / 32 % fleet.size());
     const int member = member_ == group_.master() ? other_ : member_;
+    if (member >= group_.shape().voters()) return;
     const int life = cluster_.LifeOf(group_.node(member));
     bool is_open = true;
     runtime::TaskGroup beside(ctx_);
@@ -480,7 +481,7 @@ class GroupFaultRun {
       if (role >= 2) voters.insert(member);
       if (role == 1 || (role == 0 && member == group_.master())) learners.insert(member);
     }
-    if (voters.size() < 2 || !group_.members_change()) return;
+    if (voters.size() < 2 || !group_.members_change() || group_.shape().has_sites()) return;
     count_("change members");
     group_.ChangeMembers(ctx_, voters, learners);
   }
@@ -525,7 +526,7 @@ Isolation::Isolation(Cluster& cluster, const BrokerGroup& group, const std::set<
   for (int i = 0; i < cluster.name_server_count(); ++i) {
     outside_.push_back(&cluster.name_server_machine(i));
   }
-  std::ranges::copy(cluster.controllers().machines(), std::back_inserter(outside_));
+  std::ranges::copy(cluster.ControllerMachines(), std::back_inserter(outside_));
   sim_.Partition(inside_, outside_);
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/admin/admin.h"
+#include "client/consumer/push_consumer.h"
 #include "client/producer/send_request.h"
 #include "client/producer/transaction_producer.h"
 #include "harness/checkers/queue_reader.h"
@@ -47,9 +48,8 @@ Ledger::Kind Ledger::DrawKind(int broker) {
   return cluster_.ClockDoubt(std::nullopt, cluster_.sim().Now()) < kTolerableSkew ? kind : kPlain;
 }
 
-void Ledger::Send(Context& ctx, int broker) {
+void Ledger::Send(Context& ctx, int broker, size_t member) {
   const std::vector<int> nodes = cluster_.NodesOf(broker);
-  size_t member = 0;
   while (ctx.SleepFor(DrawPause(cluster_.sim().draws(), "ledger: pause", broker, kLedgerPause))
              .has_value()) {
     const MessageId id = fmt::format("{}{}", kLedgerIdPrefix, ++sent_count_);
@@ -118,6 +118,36 @@ void Ledger::AnswerChecks(Context& ctx) {
   while (ctx.SleepFor(hours(1)).has_value()) {
   }
   producer->Close(ctx);
+}
+
+void Ledger::Consume(Context& ctx) {
+  const auto client = MakeAdminClient(cluster_, cluster_.sim().runtime(), "ledger-reader");
+  const auto listener = [this](Context&, std::span<const client::MessagePtr> messages,
+                               client::ConsumeContext&) {
+    for (const client::MessagePtr& message : messages)
+      AddIdsInText(message->body.text(), consumed_);
+    return client::ConsumeResult::kSuccess;
+  };
+  client::PushConsumerOptions options;
+  options.group = "ledger-readers";
+  options.from = wire::ConsumeFromWhere::kFirstOffset;
+  const auto consumer = client::PushConsumer::Create(*client, options, listener).value();
+  consumer->Subscribe(kLedgerName, "*").value();
+  (void)consumer->Start(ctx);
+  (void)ctx.SleepUntil(kNever);
+  consumer->Close(ctx);
+  client->Close(ctx);
+}
+
+Ledger::Ids Ledger::FindUnconsumed() const {
+  Ids ids;
+  for (const auto& [id, entry] : owed_) {
+    if (!consumed_.contains(id) && !cluster_.HadMistake(entry.broker)) ids.insert(id);
+  }
+  for (int node = 0; node < cluster_.node_count() && !ids.empty(); ++node) {
+    for (const MessageId& id : HeldByClock(node)) ids.erase(id);
+  }
+  return ids;
 }
 
 Result<Ledger::Ids> Ledger::Read(Context& ctx, int node) {

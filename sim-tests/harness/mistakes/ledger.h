@@ -33,10 +33,15 @@ class Ledger {
 
   // Makes the topic at the broker of `node`, which forwards to its master.
   Result<void> CreateTopic(Context& ctx, int node);
-  // Sends to any member of `broker` that takes messages, until `ctx` ends.
-  void Send(Context& ctx, int broker);
+  // Sends to any member of `broker` that takes messages, until `ctx` ends. It begins with `member`.
+  void Send(Context& ctx, int broker, size_t member = 0);
   // Commits each transaction that a broker asks about, until `ctx` ends.
   void AnswerChecks(Context& ctx);
+  // Consumes the topic until `ctx` ends. Its routes are as old as an application's.
+  void Consume(Context& ctx);
+  // The owed messages that Consume has not got, apart from those that a mistake or a clock
+  // explains.
+  [[nodiscard]] Ids FindUnconsumed() const;
   // The messages in the queues of the master on `node`. Empty if it has no such topic.
   Result<Ids> Read(Context& ctx, int node);
 
@@ -66,6 +71,7 @@ class Ledger {
   client::ClientInstance& client_;
   std::map<MessageId, Entry> owed_;
   Ids written_off_;
+  Ids consumed_;
   std::map<int, Tick> interrupted_at_;  // by broker, the last time
   int64_t sent_count_ = 0;
   int64_t waiting_count_ = 0;

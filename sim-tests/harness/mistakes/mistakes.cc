@@ -8,11 +8,14 @@
 #include "base/marks.h"
 #include "broker/broker.h"
 #include "client/admin/admin.h"
+#include "harness/checkers/site_witness.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/sites.h"
 #include "harness/mistakes/ledger.h"
 #include "harness/mistakes/recovery_check.h"
 #include "harness/mistakes/runbook.h"
+#include "harness/mistakes/site_operator.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
 #include "runtime/gate.h"
@@ -24,6 +27,7 @@ constexpr uint64_t kMostMistakes = 8;
 constexpr seconds kBetweenMistakes{3};  // on average
 constexpr seconds kMistakeLasts{3};     // on average
 constexpr seconds kSettingsAgree{30};
+constexpr seconds kAllIsConsumed{120};
 constexpr seconds kLastStop{120};
 
 // All draws of one mistake. It takes its further choices from `bits`.
@@ -60,12 +64,21 @@ class CarelessOperator {
     for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
       ctx_.executor().Spawn(senders, "ledger",
                             [this, broker](Context& own) { ledger_.Send(own, broker); });
+      if (cluster_.shape(broker).has_sites()) ServeSecondSite(senders, broker);
     }
     const uint64_t count = 2 + sim_.draws().Draw("mistakes: count", sim::kNoObject, kMostMistakes);
-    for (uint64_t i = 0; i < count; ++i) MakeMistake();
+    runtime::Gate reader;
+    if (cluster_.has_sites()) {
+      ctx_.executor().Spawn(reader, "reader", [this](Context& own) { ledger_.Consume(own); });
+      MoveBetweenSites(count / 2);
+    } else {
+      for (uint64_t i = 0; i < count; ++i) MakeMistake();
+    }
     Sleep(kBetweenMistakes);
     senders.Close(ctx_);
     recovery_.Run(ctx_, runbooks_);
+    if (cluster_.has_sites()) CheckAllIsConsumed();
+    reader.Close(ctx_);
     return ledger_.owed().size();
   }
 
@@ -112,6 +125,47 @@ class CarelessOperator {
       backup.kept = cluster_.LogOf(node).Kept(LogOnDisk::Layer::kDurable).names;
     }
     backups_[node].push_back(std::move(backup));
+  }
+
+  // The second sender stays with a member of the second site for as long as that takes messages.
+  void ServeSecondSite(runtime::Gate& gate, int broker) {
+    ctx_.executor().Spawn(gate, "ledger", [this, broker](Context& own) {
+      ledger_.Send(own, broker, cluster_.shape(broker).voters());
+    });
+    ctx_.executor().Spawn(gate, "generations", [this, broker](Context& own) {
+      WatchGenerations(own, cluster_, broker);
+    });
+  }
+
+  // SWARM-100. The first move is a takeover.
+  void MoveBetweenSites(uint64_t count) {
+    using Self = CarelessOperator;
+    constexpr Mistake kBetweenMoves[] = {nullptr, nullptr, &Self::KillMember, &Self::KillMember,
+                                         &Self::DeleteOrPurge};
+    SiteOperator sites(cluster_, client_, ledger_, runbooks_);
+    sim::Draws& draws = sim_.draws();
+    for (uint64_t i = 0; i < count; ++i) {
+      const bool is_planned = draws.Chance("site: planned move", sim::kNoObject, 1, 2) && i > 0;
+      const Mistake mistake = Pick(draws, "site: mistake", kBetweenMoves);
+      Occasion occasion = DrawOccasion();
+      Sleep(DrawPause(draws, "mistake: pause", sim::kNoObject, kBetweenMistakes));
+      is_planned ? sites.Switch(ctx_) : sites.TakeOver(ctx_);
+      if (mistake == nullptr) continue;
+      Sleep(occasion.lasts / 4);
+      (this->*mistake)(occasion);
+      occasion.runbook.StartAll();
+    }
+  }
+
+  // ORACLE-129.
+  void CheckAllIsConsumed() {
+    const std::string fault = WaitUntilFine(ctx_, kAllIsConsumed, [&] {
+      const Ledger::Ids ids = ledger_.FindUnconsumed();
+      if (ids.empty()) return std::string();
+      return fmt::format("a consumer has missed {} messages around a takeover, such as '{}'",
+                         ids.size(), *ids.begin());
+    });
+    if (!fault.empty()) cluster_.oracle().Report("I6", fault);
   }
 
   void MakeMistake() {
@@ -464,12 +518,13 @@ class CarelessOperator {
 
 size_t RunMistakes(Context& ctx, Cluster& cluster, const LogAuditor& auditor) {
   cluster.BeginMistakes();
-  cluster.sim().network().SetOptions({});
+  SetWeather(cluster, {});
   // A replica group may be switched to controller mode in a cluster that has had no controllers.
   const bool needs_one = cluster.has_replicas() && cluster.controllers().size() == 0;
   ControllerFleet added(cluster.sim(), cluster.oracle(), needs_one ? 1 : 0, cluster.AccessKeys());
   ControllerFleet& controllers = needs_one ? added : cluster.controllers();
   controllers.KillAll();  // They may still be stopping.
+  cluster.ControllersAt(kSecondSite).KillAll();
   size_t owed = 0;
   WithClient(ctx, cluster.sim(), cluster.name_server_list(), kLedgerName, [&](auto& client) {
     owed = CarelessOperator(ctx, cluster, client, controllers, auditor).Run();

@@ -41,14 +41,21 @@ Result<void> RecoveryCheck::Recover(Context& ctx, int node, const std::string& i
   return Tell(ctx, client_, cluster_.node_at(node), std::move(request));
 }
 
+bool RecoveryCheck::FindMasters(Context& ctx, std::span<Runbook> runbooks) {
+  masters_.resize(runbooks.size());
+  return std::ranges::all_of(runbooks, [&](Runbook& runbook) {
+    const std::optional<int> master = runbook.Settle(ctx);
+    if (master.has_value()) masters_.at(runbook.broker()) = *master;
+    return master.has_value();
+  });
+}
+
 void RecoveryCheck::Run(Context& ctx, std::span<Runbook> runbooks) {
   for (Runbook& runbook : runbooks) runbook.StartAll();
-  for (Runbook& runbook : runbooks) {
-    const std::optional<int> master = runbook.Settle(ctx);
-    if (!master.has_value()) return;
-    masters_.push_back(*master);
-  }
+  if (!FindMasters(ctx, runbooks)) return;
   const auto check_reports = [&]() -> Result<void> {
+    // A master may have handed over to the preferred leader.
+    if (!FindMasters(ctx, runbooks)) return {};
     RMQ_TRY(const Ledger::Ids missing, FindMissing(ctx));
     for (const Runbook& runbook : runbooks) RMQ_TRY(CheckIsReported(ctx, runbook, missing));
     return {};
@@ -63,7 +70,9 @@ void RecoveryCheck::Run(Context& ctx, std::span<Runbook> runbooks) {
   ctx.executor().Spawn(checks, "checks", [this](Context& own) { ledger_.AnswerChecks(own); });
   const auto left = [&] {
     const Result<void> done = RecoverAndRead(ctx);
-    return done.has_value() ? std::string() : std::string(done.error().message());
+    if (done.has_value()) return std::string();
+    FindMasters(ctx, runbooks);
+    return std::string(done.error().message());
   };
   const std::string fault = WaitUntilFine(ctx, kAllIsRecovered, left, seconds(4));
   if (!fault.empty()) cluster_.oracle().Report("I1", fault);

@@ -38,6 +38,8 @@ class RecoveryCheck {
   Result<void> Recover(Context& ctx, int node, const std::string& id);
 
  private:
+  // False: a replica group does not settle.
+  bool FindMasters(Context& ctx, std::span<Runbook> runbooks);
   Result<Ledger::Ids> FindMissing(Context& ctx);
   Result<void> CheckIsReported(Context& ctx, const Runbook& runbook, const Ledger::Ids& missing);
   Result<void> RecoverAll(Context& ctx, int node);

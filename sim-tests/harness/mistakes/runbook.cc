@@ -9,6 +9,7 @@
 #include "client/admin/admin_controller.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/sites.h"
 #include "wire/json_bean.h"
 
 namespace rmq::simtest {
@@ -37,6 +38,10 @@ KeyValues Runbook::KeysOf(int member) const {
                     {"transactionCheckMax", "1000"},
                     {"transactionCheckInterval", "3000"}};
   if (size() == 1) return keys;
+  if (shape_.has_sites()) {  // Such a replica group keeps its mode.
+    std::ranges::move(cluster_.group(broker_)->KeysForStart(member), std::back_inserter(keys));
+    return keys;
+  }
   if (shape_.is_dledger()) {
     keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
                              {"dLegerPeers", cluster_.group(broker_)->FirstPeers()},
@@ -61,6 +66,7 @@ void Runbook::SetMode(GroupMode mode, int master) {
 }
 
 void Runbook::Start(int member, const KeyValues& keys) {
+  if (cluster_.BrokerRuns(node(member))) return;
   KeyValues all = KeysOf(member);
   all.insert(all.end(), keys.begin(), keys.end());
   cluster_.StartBrokerWith(node(member), all);
@@ -68,6 +74,7 @@ void Runbook::Start(int member, const KeyValues& keys) {
 
 void Runbook::StartAll() {
   if (shape_.has_controllers()) controllers_.StartAll();
+  if (shape_.has_sites()) cluster_.ControllersAt(kSecondSite).StartAll();
   for (int member = 0; member < size(); ++member) Start(member);
 }
 
@@ -84,7 +91,7 @@ void Runbook::Stop(Context& ctx, int member) {
 Runbook::Status Runbook::FetchStatus(Context& ctx) {
   Status all;
   bool all_respond = true;
-  int in_sync = 0;
+  bool all_in_sync = false;
   for (int member = 0; member < size(); ++member) {
     const BrokerAt broker = cluster_.node_at(node(member));
     const auto status = FetchHaStatus(ctx, client_, broker);
@@ -94,13 +101,13 @@ Runbook::Status Runbook::FetchStatus(Context& ctx) {
       all.text += fmt::format("{} {}", status.error().ToString(), cluster_.RefusalOf(node(member)));
     } else if (status->master && CheckServesAsMaster(ctx, client_, broker).has_value()) {
       all.masters.push_back(member);
-      in_sync = status->in_sync_slave_nums;
-      all.text += fmt::format("master with {} replicas in sync", in_sync);
+      all_in_sync = ShowsAllInSync(*status, shape_);
+      all.text += fmt::format("master with {} replicas in sync", status->in_sync_slave_nums);
     } else {
       all.text += status->waiting.value_or("replica");
     }
   }
-  all.is_settled = all_respond && all.masters.size() == 1 && in_sync == size() - 1;
+  all.is_settled = all_respond && all.masters.size() == 1 && all_in_sync;
   return all;
 }
 
@@ -124,6 +131,7 @@ std::optional<int> Runbook::Settle(Context& ctx) {
 // The steps of docs/replication.md, the mildest first. None of them removes a log.
 void Runbook::Intervene(Context& ctx, const Status& status, int attempt) {
   if (!shape_.elects()) return ChooseMaster(ctx, status, attempt);
+  if (shape_.has_sites()) return RepeatTakeover(ctx, status);
   if (!shape_.has_controllers()) return;
   if (clones_.empty() && status.masters.empty()) return ForceElection(ctx, attempt);
   for (const int member : std::exchange(clones_, {})) {
@@ -133,6 +141,15 @@ void Runbook::Intervene(Context& ctx, const Status& status, int attempt) {
     state.store_id.clear();
     machine(member).disk().WriteFile("/store/config/replica.json", wire::ToJson(state));
   }
+}
+
+// SITE-11. A member that was down may bring the term of an interrupted takeover, which outranks
+// that of the one that has succeeded.
+void Runbook::RepeatTakeover(Context& ctx, const Status& status) {
+  if (!status.masters.empty() || !status.text.contains("a takeover has begun generation")) return;
+  RMQ_REACHED("swarm: the operator repeats a takeover because no site has a master");
+  machine(0).NoteFault(cluster_.sim().Now() + kOperatorWaits);  // ORACLE-110
+  (void)MoveToSite(ctx, client_, MoveOf(broker_, home_, /*is_forced=*/true), kOperatorWaits);
 }
 
 void Runbook::ChooseMaster(Context& ctx, const Status& status, int attempt) {

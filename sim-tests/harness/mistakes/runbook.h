@@ -30,6 +30,8 @@ class Runbook {
   [[nodiscard]] KeyValues KeysOf(int member) const;
   // Rewrites all files. `master` matters in the modes without elections.
   void SetMode(GroupMode mode, int master);
+  // The site at which the operator wants the master.
+  void SetHome(std::string_view site) { home_ = site; }
   // The member has a copy of another member's store.
   void NoteClone(int member) { clones_.insert(member); }
 
@@ -53,6 +55,7 @@ class Runbook {
   };
   Status FetchStatus(Context& ctx);
   void Intervene(Context& ctx, const Status& status, int attempt);
+  void RepeatTakeover(Context& ctx, const Status& status);
   void ChooseMaster(Context& ctx, const Status& status, int attempt);
   void ForceElection(Context& ctx, int attempt);
   void SetRole(Context& ctx, int member, const char* role);
@@ -64,6 +67,7 @@ class Runbook {
   const std::vector<int> nodes_;
   GroupShape shape_;
   int master_ = 0;  // by the files
+  std::string_view home_ = kFirstHome;
   std::set<int> clones_;
 };
 

@@ -201,6 +201,10 @@ void AvailabilityRule::NoteChange(const Exchange& call) {
       history.change_requested = now;
     }
   }
+  if (IsOneOf(call.code(), {kSwitchSite, kTakeOverSite}) && call.node >= 0 &&
+      body.contains("site")) {
+    histories_[call.broker].change_requested = now;
+  }
   if (IsOneOf(call.code(), {kDeleteTopicInBroker, kDeleteTopicInBrokerList})) last_deletion_ = now;
   if (IsOneOf(call.code(), {kUpdateAndCreateTopic, kDeleteTopicInBroker})) {
     last_changes_[TopicOfCall(call)] = now;
@@ -371,6 +375,7 @@ Subject AvailabilityRule::SubjectOf(const Exchange& call, RequestCode code, Mome
           .role_change = role_change,
           .involves_name_servers = asks_others,
           .involves_all_servers = asks_others,
+          .involves_far_site = cluster_.SiteOf(call.node) == kSecondSite,
           .meets_small_limit = IsSmall("maxHaTransferByteInSecond", 10 << 20)};
 }
 

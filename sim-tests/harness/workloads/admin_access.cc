@@ -51,8 +51,8 @@ struct Permissions {
     {{"Delete Group:guards"}, {kDeleteSubscriptionGroup, kDeleteSubscriptionGroupList}},
     {{"Get|List Topic:*"}, {kGetAllTopicConfig, kGetSystemTopicListFromBroker}},
     {{"Get|List Group:*"}, {kGetAllSubscriptionGroupConfig}},
-    {{kGetOnCluster}, {kGetBrokerConfig, kGetAllConsumerOffset, kGetAllProducerInfo, kAuthGetUser, kAuthListUser, kListChanges}},
-    {{kUpdateOnCluster}, {kUpdateBrokerConfig}},
+    {{kGetOnCluster}, {kGetBrokerConfig, kGetAllConsumerOffset, kGetAllProducerInfo, kAuthGetUser, kAuthListUser, kListChanges, kGetSiteStatus}},
+    {{kUpdateOnCluster}, {kUpdateBrokerConfig, kSwitchSite, kTakeOverSite}},
     {{"Update|Delete Cluster:sim"}, {kUpdateDrain, kCleanUnusedTopic, kDeleteExpiredCommitLog}, "guarded", false},
     {{}, {kAuthCreateUser, kAuthUpdateUser, kAuthDeleteUser, kAuthUpdateAcl, kAuthDeleteAcl, kManageCatalog, kAdoptMessages, kListMovableMessages}, "guarded", false},
     // Topics with copies of messages, and those that any user may send to.

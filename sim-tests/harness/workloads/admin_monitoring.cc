@@ -269,7 +269,7 @@ Result<void> Administrator::CompareGauges(wire::BrokerSurvey& snapshot, const Me
                       {"storage_commit_log_bytes",
                        status("commitLogMaxOffset") - status("commitLogMinOffset")},
                       {"name_servers_registered", cluster_.name_server_count()},
-                      {"replicas_in_sync", shape.size - 1},
+                      {"replicas_in_sync", (shape.has_sites() ? shape.voters() : shape.size) - 1},
                       {"replica_missing_seconds", 0}});
   // Background work writes now and then, and its records need a moment to reach the replicas.
   const auto compare_lag = [&](int node, const Metrics& page, const char* name) -> Result<void> {
@@ -302,7 +302,7 @@ Result<void> Administrator::CompareGauges(wire::BrokerSurvey& snapshot, const Me
     found.Compare("a controller's master and in-sync set",
                   std::pair(page.Sum("controller_has_master", labels),
                             page.Sum("controller_in_sync_brokers", labels)),
-                  std::pair(1, shape.size));
+                  std::pair(1, shape.voters()));
   }
   if (!scene_.proxies.has_value()) return {};
   // CONSOLE-65.
