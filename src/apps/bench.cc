@@ -4,8 +4,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 
 #include "apps/process_stats.h"
+#include "apps/program.h"
 #include "client/producer/producer.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
@@ -65,10 +67,19 @@ void SendAsyncUntilDone(Context& ctx, client::Producer& producer, const Load& lo
 
 }  // namespace
 
+void Pause(Context& ctx, const Load& load, std::string_view event) {
+  if (!load.pause) return;
+  Print(fmt::format("{}\n", event));
+  for (int c = 0; c != EOF && c != '\n';) c = std::getchar();
+  // The executor reads the clock again only after a fiber has suspended.
+  (void)ctx.SleepFor(milliseconds(1));
+}
+
 Result<Measured> MeasureLoad(Context& ctx, const Load& load,
                              const std::function<void(Tick end, Measured&)>& send) {
   Measured measured;
   measured.latencies_ns.reserve(static_cast<size_t>(load.count));
+  Pause(ctx, load, "begin");
   const nanoseconds cpu = ProcessorTime(load.server_pids);
   const std::vector<int64_t> self = {::getpid()};
   const nanoseconds own_cpu = ProcessorTime(self);
@@ -77,6 +88,7 @@ Result<Measured> MeasureLoad(Context& ctx, const Load& load,
   measured.time = ctx.Now() - begin;
   measured.server_cpu = ProcessorTime(load.server_pids) - cpu;
   measured.client_cpu = ProcessorTime(self) - own_cpu;
+  Pause(ctx, load, "end");
   measured.messages = std::ssize(measured.latencies_ns) * load.batch;
   if (measured.messages == 0 && measured.first_failure.has_value()) {
     return Fail(WithContext(*measured.first_failure, "no message was taken"));
@@ -161,12 +173,14 @@ Result<Measured> MeasureConsuming(Context& ctx, client::ClientInstance& client, 
   };
   RMQ_TRY(const auto consumer,
           client::PushConsumer::Create(client, ConsumerOptionsOf(client, load), listener));
+  Pause(ctx, load, "begin");
   Context limited = ctx.WithTimeout(load.at_most);
   Result<void> outcome = consumer->Subscribe(load.topic, "*");
   if (outcome.has_value()) outcome = consumer->Start(limited);
   while (outcome.has_value() && measured.messages < load.count) outcome = done.Wait(limited);
   measured.time = ctx.Now() - first;
   measured.server_cpu = ProcessorTime(load.server_pids) - cpu;
+  Pause(ctx, load, "end");
   consumer->Close(ctx);
   if (!outcome.has_value()) {
     return Fail(WithContext(outcome.error(), fmt::format("{} of {} messages were delivered",

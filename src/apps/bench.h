@@ -27,6 +27,7 @@ struct Load {
   int64_t count = 0;
   nanoseconds at_most{seconds(10)};
   std::vector<int64_t> server_pids;
+  bool pause = false;  // see Pause
 };
 
 struct Measured {
@@ -42,6 +43,11 @@ struct Measured {
   // The latency that the share `part` of all sends did not exceed.
   nanoseconds Percentile(double part) const;
 };
+
+// Called just before ("begin") and after ("end") the measured part of a load. With `load.pause` it
+// prints `event` as a line and blocks the executor until stdin has a line, or has ended. A script
+// uses that to start a profiler or to read counters.
+void Pause(Context& ctx, const Load& load, std::string_view event);
 
 // One of the load's topic and size.
 client::Message MessageOf(client::ClientInstance& client, const Load& load);

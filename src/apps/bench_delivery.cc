@@ -45,6 +45,7 @@ class Delivery {
   }
 
   Result<Measured> Run(Context& ctx, client::Producer& producer, const Load& load, int64_t rate) {
+    Pause(ctx, load, "begin");
     const nanoseconds cpu = ProcessorTime(load.server_pids);
     const Tick begin = ctx.Now();
     for (int64_t begun = 0; ctx.Now() - begin < load.at_most;) {
@@ -56,6 +57,7 @@ class Delivery {
     Context patient = ctx.WithTimeout(kMostWait);
     while (!IsComplete()) RMQ_TRY(complete_.Wait(patient));
     measured_.server_cpu = ProcessorTime(load.server_pids) - cpu;
+    Pause(ctx, load, "end");
     std::ranges::sort(measured_.latencies_ns);
     return std::move(measured_);
   }

@@ -161,6 +161,16 @@ TEST_F(Daemons, MqbenchStoresEachRawSendUnderAnIdOfItsOwn) {
   });
 }
 
+TEST_F(Daemons, MqbenchPausesAroundEachMeasuredRunButNotTheWarmUp) {
+  real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {
+    Command cluster(home_, "mqstandalone --no-proxy --demo 0 --bind-address 127.0.0.1 " +
+                               FreePortFlags(ctx, runtime));
+    const std::string at = " -n " + Captured(cluster.ReadUntil("Ctrl-C"), R"(NameServer (\S+))");
+    EXPECT_THAT(OutputOf("mqbench --pause --windows 4 --count 20 --warmup 5 </dev/null" + at),
+                ContainsRegex("^exit 0: begin\nend\nsend [^\n]*\nbegin\nend\nconsume "));
+  });
+}
+
 // CLUSTER-FILE-16.
 TEST_F(Daemons, MqadminReadsAClusterFileFromAPipe) {
   real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {

@@ -67,6 +67,8 @@ constexpr Flag kFlags[] = {
     {.long_name = "no-consume", .help = "Only send"},
     {.long_name = "only-consume",
      .help = "Only consume --count messages that are already in --topic"},
+    {.long_name = "pause",
+     .help = "Print 'begin' and 'end' around each run, and wait for a line on stdin after both"},
     {.long_name = "json", .help = "Print one JSON object per line"},
 };
 
@@ -150,6 +152,7 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
                      fmt::format("--raw and --{} exclude each other", other));
   }
   const bool json = flags.Has("json");
+  load.pause = flags.Has("pause");
   const auto consume = [&](int64_t messages) -> Result<void> {
     load.count = messages;
     load.at_most = kConsumeTime;
@@ -158,14 +161,20 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
     return {};
   };
   if (flags.Has("only-consume")) return consume(count);
-  RMQ_TRY(load.count, NumberFlag(flags, "warmup", 20'000, 0, count));
-  load.at_most = kWarmupTime;
+  Load unmeasured = load;
+  RMQ_TRY(unmeasured.count, NumberFlag(flags, "warmup", 20'000, 0, count));
+  unmeasured.at_most = kWarmupTime;
+  unmeasured.pause = false;
   const std::array messages = {MessageOf(client, load)};
-  RMQ_TRY(const Measured warmup, MeasureSending(ctx, client, load, messages));
+  RMQ_TRY(const Measured warmup, MeasureSending(ctx, client, unmeasured, messages));
   int64_t sent = warmup.messages;
 
   load.count = count;
   load.at_most = rmq::seconds(time);
+  if (load.pause && (flags.Has("deferred") || flags.Has("groups"))) {
+    return rmq::Fail(ErrorCode::kInvalidArgument,
+                     "--pause goes with neither --deferred nor --groups");
+  }
   if (flags.Has("deferred")) {
     RMQ_TRY(MeasureTransactions(ctx, client, load));  // to warm up
     RMQ_TRY(const Measured transactions, MeasureTransactions(ctx, client, load));
