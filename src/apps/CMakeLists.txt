@@ -22,6 +22,7 @@ rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc example
             DEPS rmq::broker_launch rmq::namesrv rmq::filtersrv rmq::console)
 rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
 rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_delivery.cc bench_features.cc bench_frames.cc
+                             bench_producers.cc
             DEPS rmq::apps rmq::client)
 rmq_test(NAME daemons_test SRCS daemons_test.cc DEPS rmq::real rmq::remoting rmq::http_for_test rmq::tls)
 if(RMQ_TESTS)

@@ -24,20 +24,6 @@ Bytes MakeBody(client::ClientInstance& client, size_t size) {
   });
 }
 
-void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, int64_t& begun,
-                   Measured& measured) {
-  while (begun < count && ctx.Now() < end && ctx.Check().has_value()) {
-    const Tick begin = ctx.Now();
-    const auto sent = send(ctx, begun++);
-    if (sent.has_value()) {
-      measured.latencies_ns.push_back((ctx.Now() - begin).count());
-    } else if (ctx.Check().has_value()) {
-      measured.NoteFailure(sent.error());
-      (void)ctx.SleepFor(kPauseAfterFailure);
-    }
-  }
-}
-
 // Keeps `load.window` messages in flight. Each send ends within the producer's time limit.
 void SendAsyncUntilDone(Context& ctx, client::Producer& producer, const Load& load,
                         std::span<const client::Message> messages, Tick end, Measured& measured) {
@@ -141,6 +127,20 @@ Result<Measured> MeasureSending(Context& ctx, client::ClientInstance& client, co
                                                             : MeasureSends(ctx, load, send);
   producer->Close(ctx);
   return measured;
+}
+
+void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, int64_t& begun,
+                   Measured& measured) {
+  while (begun < count && ctx.Now() < end && ctx.Check().has_value()) {
+    const Tick begin = ctx.Now();
+    const auto sent = send(ctx, begun++);
+    if (sent.has_value()) {
+      measured.latencies_ns.push_back((ctx.Now() - begin).count());
+    } else if (ctx.Check().has_value()) {
+      measured.NoteFailure(sent.error());
+      (void)ctx.SleepFor(kPauseAfterFailure);
+    }
+  }
 }
 
 Result<Measured> MeasureSends(Context& ctx, const Load& load, const SendOne& send) {

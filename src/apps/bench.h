@@ -37,7 +37,9 @@ struct Measured {
   nanoseconds time{0};
   nanoseconds server_cpu{0};
   std::optional<nanoseconds> client_cpu;  // of this process, while it sends
-  std::vector<int64_t> latencies_ns;      // in order of size; of acknowledged sends
+  // From the last response to a send until the consumer had every message.
+  std::optional<nanoseconds> consumer_lag;
+  std::vector<int64_t> latencies_ns;  // in order of size; of acknowledged sends
 
   void NoteFailure(const Error& error);
   // The latency that the share `part` of all sends did not exceed.
@@ -59,6 +61,10 @@ Result<Measured> MeasureLoad(Context& ctx, const Load& load,
                              const std::function<void(Tick end, Measured&)>& send);
 
 using SendOne = std::function<Result<client::SendResult>(Context& ctx, int64_t number)>;
+// Sends one message at a time until `end`, or until `begun` has reached `count`. The senders of a
+// load share `begun` and `measured`.
+void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, int64_t& begun,
+                   Measured& measured);
 // Sends `count` messages, or fewer when the time is over, `window` of them at a time. Each call of
 // `send` counts as `batch` messages.
 // Fails if none succeeds.

@@ -171,6 +171,22 @@ TEST_F(Daemons, MqbenchPausesAroundEachMeasuredRunButNotTheWarmUp) {
   });
 }
 
+TEST_F(Daemons, MqbenchGivesEachProducerAConnectionOfItsOwn) {
+  real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {
+    Command cluster(home_, "mqstandalone --no-proxy --demo 0 --bind-address 127.0.0.1 " +
+                               FreePortFlags(ctx, runtime));
+    const std::string at = " -n " + Captured(cluster.ReadUntil("Ctrl-C"), R"(NameServer (\S+))");
+    EXPECT_THAT(OutputOf("mqbench --producers 5 --topic t --count 100 --warmup 0" + at),
+                ContainsRegex("^exit 0: producers window 5: 100 messages .* 0 failed.* lag"));
+
+    const std::string stored = OutputOf("mqadmin printMsg -t t -d false" + at);
+    const std::regex host("bornHost=[^,]+");
+    const std::set<std::string> hosts(
+        std::sregex_token_iterator(stored.begin(), stored.end(), host), {});
+    EXPECT_EQ(hosts.size(), 5U);
+  });
+}
+
 // CLUSTER-FILE-16.
 TEST_F(Daemons, MqadminReadsAClusterFileFromAPipe) {
   real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {

@@ -12,6 +12,7 @@
 #include "apps/bench_delivery.h"
 #include "apps/bench_features.h"
 #include "apps/bench_frames.h"
+#include "apps/bench_producers.h"
 #include "apps/java_options.h"
 #include "apps/program.h"
 #include "base/text.h"
@@ -64,6 +65,9 @@ constexpr Flag kFlags[] = {
     {.long_name = "rate",
      .takes_value = true,
      .help = "Measure the time from send to consumer at this many messages per second"},
+    {.long_name = "producers",
+     .takes_value = true,
+     .help = "Measure this many connections with one send in flight each, and a consumer"},
     {.long_name = "no-consume", .help = "Only send"},
     {.long_name = "only-consume",
      .help = "Only consume --count messages that are already in --topic"},
@@ -106,18 +110,20 @@ constexpr const char* kJson =
 void Print(std::string_view phase, int64_t window, const Measured& measured, bool json) {
   const double time = std::chrono::duration<double>(measured.time).count();
   const auto messages = static_cast<double>(std::max<int64_t>(measured.messages, 1));
-  std::string client_cpu;
+  std::string more;
   if (measured.client_cpu.has_value()) {
-    client_cpu =
-        fmt::format(fmt::runtime(json ? ",\"client_cpu_us\":{:.2f}" : "; own CPU {:.2f} µs"),
-                    Microseconds(*measured.client_cpu) / messages);
+    more = fmt::format(fmt::runtime(json ? ",\"client_cpu_us\":{:.2f}" : "; own CPU {:.2f} µs"),
+                       Microseconds(*measured.client_cpu) / messages);
   }
-  rmq::apps::Print(
-      fmt::format(fmt::runtime(json ? kJson : kText), phase, window, measured.messages, time,
-                  messages / time, measured.failed, Microseconds(measured.Percentile(0.5)),
-                  Microseconds(measured.Percentile(0.99)), Microseconds(measured.Percentile(0.999)),
-                  Microseconds(measured.Percentile(1)),
-                  Microseconds(measured.server_cpu) / messages, client_cpu));
+  if (measured.consumer_lag.has_value()) {
+    more += fmt::format(fmt::runtime(json ? ",\"lag_us\":{:.0f}" : "; consumer's lag {:.0f} µs"),
+                        Microseconds(*measured.consumer_lag));
+  }
+  rmq::apps::Print(fmt::format(
+      fmt::runtime(json ? kJson : kText), phase, window, measured.messages, time, messages / time,
+      measured.failed, Microseconds(measured.Percentile(0.5)),
+      Microseconds(measured.Percentile(0.99)), Microseconds(measured.Percentile(0.999)),
+      Microseconds(measured.Percentile(1)), Microseconds(measured.server_cpu) / messages, more));
   if (measured.first_failure.has_value() && !json) {
     rmq::apps::Print(fmt::format("first failure: {}\n", measured.first_failure->ToString()));
   }
@@ -146,7 +152,7 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
                                  load.auto_batch ? "auto-batch" : "async"));
   }
   const bool raw = flags.Has("raw");
-  for (const char* other : {"auto-batch", "batch", "deferred", "groups", "rate"}) {
+  for (const char* other : {"auto-batch", "batch", "deferred", "groups", "producers", "rate"}) {
     if (!raw || !flags.Has(other)) continue;
     return rmq::Fail(ErrorCode::kInvalidArgument,
                      fmt::format("--raw and --{} exclude each other", other));
@@ -187,6 +193,13 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
     RMQ_TRY(const int64_t groups, NumberFlag(flags, "groups", 1, 1, 1000));
     RMQ_TRY(const Measured filtered, MeasureConditions(ctx, client, load, groups));
     Print("conditions", 0, filtered, json);
+    return {};
+  }
+  if (flags.Has("producers")) {
+    RMQ_TRY(const int64_t producers, NumberFlag(flags, "producers", 1, 1, 10'000));
+    load.window = static_cast<int>(producers);
+    RMQ_TRY(const Measured measured, MeasureProducers(ctx, client, load, unmeasured.count));
+    Print("producers", producers, measured, json);
     return {};
   }
   if (flags.Has("rate")) {
