@@ -40,6 +40,8 @@ struct Measured {
   // From the last response to a send until the consumer had every message.
   std::optional<nanoseconds> consumer_lag;
   std::vector<int64_t> latencies_ns;  // in order of size; of acknowledged sends
+  // Of MeasureDelivery: the time until the response to each send, in the order of the sends.
+  std::vector<int64_t> send_latencies_ns;
 
   void NoteFailure(const Error& error);
   // The latency that the share `part` of all sends did not exceed.

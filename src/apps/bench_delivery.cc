@@ -21,8 +21,11 @@ constexpr std::string_view kProbe = "probe";
 
 class Delivery {
  public:
-  Delivery(Tick now, std::string stamp, client::Message message)
-      : origin_(now), stamp_(std::move(stamp)), message_(std::move(message)) {
+  Delivery(const runtime::Clock& clock, std::string stamp, client::Message message)
+      : clock_(clock),
+        origin_(clock.Now()),
+        stamp_(std::move(stamp)),
+        message_(std::move(message)) {
     message_.properties.Set(stamp_, kProbe);
   }
 
@@ -50,24 +53,29 @@ class Delivery {
     const Tick begin = ctx.Now();
     for (int64_t begun = 0; ctx.Now() - begin < load.at_most;) {
       const int64_t due = (ctx.Now() - begin) * rate / seconds(1);
-      for (; begun < due; ++begun) Send(ctx.Now(), producer);
-      RMQ_TRY(ctx.SleepFor(kPace));
+      for (; begun < due; ++begun) Send(producer);
+      if (!ctx.SleepFor(kPace).has_value()) break;
     }
     measured_.time = ctx.Now() - begin;
-    Context patient = ctx.WithTimeout(kMostWait);
+    Context unstoppable = ctx.WithoutEnd();
+    Context patient = unstoppable.WithTimeout(kMostWait);
     while (!IsComplete()) RMQ_TRY(complete_.Wait(patient));
     measured_.server_cpu = ProcessorTime(load.server_pids) - cpu;
-    Pause(ctx, load, "end");
+    Pause(unstoppable, load, "end");
     std::ranges::sort(measured_.latencies_ns);
     return std::move(measured_);
   }
 
  private:
-  void Send(Tick now, client::Producer& producer) {
+  void Send(client::Producer& producer) {
+    const Tick now = clock_.Now();
+    const size_t number = measured_.send_latencies_ns.size();
+    measured_.send_latencies_ns.push_back(0);
     client::Message message = message_;
     message.properties.Set(stamp_, fmt::to_string((now - origin_).count()));
-    const Result<void> begun =
-        producer.SendAsync(std::move(message), {}, [this](const Result<client::SendResult>& sent) {
+    const Result<void> begun = producer.SendAsync(
+        std::move(message), {}, [this, now, number](const Result<client::SendResult>& sent) {
+          measured_.send_latencies_ns[number] = (clock_.Now() - now).count();
           --in_flight_;
           if (sent.has_value()) ++measured_.messages;
           if (!sent.has_value()) measured_.NoteFailure(sent.error());
@@ -81,6 +89,7 @@ class Delivery {
     return in_flight_ == 0 && std::ssize(measured_.latencies_ns) >= measured_.messages;
   }
 
+  const runtime::Clock& clock_;
   Tick origin_;
   // A property that only this run sets: kProbe, or the nanoseconds from origin_ to the send.
   std::string stamp_;
@@ -96,7 +105,7 @@ class Delivery {
 Result<Measured> MeasureDelivery(Context& ctx, client::ClientInstance& client, const Load& load,
                                  int64_t rate) {
   const client::PushConsumerOptions options = ConsumerOptionsOf(client, load);
-  Delivery delivery(ctx.Now(), options.group, MessageOf(client, load));
+  Delivery delivery(client.runtime().clock(), options.group, MessageOf(client, load));
   const auto listener = [&](Context& own, std::span<const client::MessagePtr> messages,
                             client::ConsumeContext&) {
     for (const client::MessagePtr& message : messages) delivery.Received(own.Now(), *message);

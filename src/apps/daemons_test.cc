@@ -187,6 +187,20 @@ TEST_F(Daemons, MqbenchGivesEachProducerAConnectionOfItsOwn) {
   });
 }
 
+TEST_F(Daemons, MqbenchPrintsTheLatencyOfEachSendAtAFixedRate) {
+  real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {
+    Command cluster(home_, "mqstandalone --no-proxy --demo 0 --bind-address 127.0.0.1 " +
+                               FreePortFlags(ctx, runtime));
+    const std::string at = " -n " + Captured(cluster.ReadUntil("Ctrl-C"), R"(NameServer (\S+))");
+    const std::string output =
+        OutputOf("mqbench --rate 20 --seconds 1 --warmup 8 --each-latency --json" + at);
+    const std::string latencies = Captured(output, R"("send_latencies_ns":\[([0-9,]+)\])");
+    EXPECT_EQ(std::ranges::count(latencies, ',') + 1,
+              std::stoi(Captured(output, R"("messages":(\d+))")))
+        << output;
+  });
+}
+
 // CLUSTER-FILE-16.
 TEST_F(Daemons, MqadminReadsAClusterFileFromAPipe) {
   real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {

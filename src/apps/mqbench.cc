@@ -4,6 +4,7 @@
 //   mqbench --namesrv 127.0.0.1:9876 --windows 128,1 --server-pids 4711,4712
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <charconv>
 #include <cstdio>
@@ -65,6 +66,8 @@ constexpr Flag kFlags[] = {
     {.long_name = "rate",
      .takes_value = true,
      .help = "Measure the time from send to consumer at this many messages per second"},
+    {.long_name = "each-latency",
+     .help = "With --rate and --json: also print the latency of each send, in their order"},
     {.long_name = "producers",
      .takes_value = true,
      .help = "Measure this many connections with one send in flight each, and a consumer"},
@@ -118,6 +121,9 @@ void Print(std::string_view phase, int64_t window, const Measured& measured, boo
   if (measured.consumer_lag.has_value()) {
     more += fmt::format(fmt::runtime(json ? ",\"lag_us\":{:.0f}" : "; consumer's lag {:.0f} µs"),
                         Microseconds(*measured.consumer_lag));
+  }
+  if (json && !measured.send_latencies_ns.empty()) {
+    more += fmt::format(",\"send_latencies_ns\":[{}]", fmt::join(measured.send_latencies_ns, ","));
   }
   rmq::apps::Print(fmt::format(
       fmt::runtime(json ? kJson : kText), phase, window, measured.messages, time, messages / time,
@@ -204,7 +210,8 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
   }
   if (flags.Has("rate")) {
     RMQ_TRY(const int64_t rate, NumberFlag(flags, "rate", 1, 1, 1'000'000));
-    RMQ_TRY(const Measured delivered, MeasureDelivery(ctx, client, load, rate));
+    RMQ_TRY(Measured delivered, MeasureDelivery(ctx, client, load, rate));
+    if (!flags.Has("each-latency")) delivered.send_latencies_ns.clear();
     Print("delivery", 0, delivered, json);
     return {};
   }
