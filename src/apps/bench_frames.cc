@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 
+#include "access/signature.h"
 #include "base/assert.h"
 #include "client/producer/send_request.h"
 #include "remoting/frame_reader.h"
@@ -19,22 +21,64 @@ constexpr int32_t kFirstOpaque = 1'000'000'000;  // All opaques have ten digits.
 constexpr size_t kFramesPerWrite = 32;
 constexpr size_t kReadBytes = 64 << 10;
 constexpr seconds kAnswerTimeout{10};
+// As long as every signature: 20 bytes in Base64.
+constexpr std::string_view kSignaturePlaceholder = "############################";
+
+// Signs copies of a send request that differ in their message id, which the signature covers.
+class CopySigner {
+ public:
+  CopySigner(const access::Credentials& credentials, wire::RemotingCommand command,
+             std::string_view id)
+      : key_(credentials.secret), command_(std::move(command)) {
+    for (const auto [key, value] : command_.ext_fields) {
+      if (!value.contains(id)) continue;
+      field_ = key;
+      value_ = value;
+      id_at_ = value.find(id);
+    }
+    RMQ_ASSERT(!field_.empty());
+  }
+
+  std::string SignatureWith(std::string_view id) {
+    std::ranges::copy(id, &value_[id_at_]);
+    // Setting a field again and again would let the command's memory grow.
+    copy_ = command_;
+    copy_.ext_fields.Set(field_, value_);
+    return key_.Sign(copy_);
+  }
+
+ private:
+  access::SigningKey key_;
+  wire::RemotingCommand command_;
+  wire::RemotingCommand copy_;
+  std::string field_;  // the one that has the id
+  std::string value_;
+  size_t id_at_ = 0;
+};
 
 class FrameTemplate {
  public:
-  FrameTemplate(const client::SendRequest& request, const MessageQueue& queue) {
+  FrameTemplate(const client::SendRequest& request, const MessageQueue& queue,
+                const access::Credentials& credentials) {
     wire::RemotingCommand command = request.For(queue);
     command.opaque = kFirstOpaque;
+    if (!credentials.empty()) {
+      command.ext_fields.Set(access::kUserField, credentials.name);
+      signer_.emplace(credentials, command, request.msg_id);
+      command.ext_fields.Set(access::kSignatureField, kSignaturePlaceholder);
+    }
     frame_ = wire::EncodeFrame(command);
     constexpr std::string_view kOpaqueKey = R"("opaque":)";
     RMQ_ASSERT(frame_.contains(kOpaqueKey) && frame_.contains(request.msg_id));
     opaque_at_ = frame_.find(kOpaqueKey) + kOpaqueKey.size();
     id_at_ = frame_.find(request.msg_id);
+    signature_at_ = frame_.find(kSignaturePlaceholder);
   }
 
   void AppendTo(std::string& frames, int32_t opaque, std::string_view id) {
     fmt::format_to(&frame_[opaque_at_], "{}", opaque);
     std::ranges::copy(id, &frame_[id_at_]);
+    if (signer_.has_value()) std::ranges::copy(signer_->SignatureWith(id), &frame_[signature_at_]);
     frames += frame_;
   }
 
@@ -42,6 +86,8 @@ class FrameTemplate {
   std::string frame_;
   size_t opaque_at_ = 0;
   size_t id_at_ = 0;
+  size_t signature_at_ = 0;
+  std::optional<CopySigner> signer_;
 };
 
 // Each send in flight has a slot, whose number is in its opaque. A send begins when its slot
@@ -137,7 +183,7 @@ Result<Measured> MeasureRawSends(Context& ctx, client::ClientInstance& client, c
   RMQ_TRY(const MessageQueue queue, FindQueue(ctx, client, options, message));
   RMQ_TRY(const client::SendRequest request,
           client::MakeUncompressedRequest(client.runtime(), client.uniq_ids(), options, message));
-  FrameTemplate frame(request, queue);
+  FrameTemplate frame(request, queue, client.options().credentials);
 
   runtime::Cancellation ended;
   Context timed = ctx.WithTimeout(load.at_most + kAnswerTimeout);

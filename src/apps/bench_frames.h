@@ -1,5 +1,6 @@
 // mqbench's cheapest load: one send request is encoded once, and each copy gets its own opaque and
-// message id. The broker gets what a producer sends, but the producer's work is left out.
+// message id, and its own signature if the client has a user. The broker gets what a producer
+// sends, but the producer's work is left out.
 #pragma once
 
 #include "apps/bench.h"

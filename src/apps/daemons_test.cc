@@ -161,6 +161,21 @@ TEST_F(Daemons, MqbenchStoresEachRawSendUnderAnIdOfItsOwn) {
   });
 }
 
+TEST_F(Daemons, MqbenchSignsEachRawSend) {
+  Write("data/broker.conf",
+        "autoCreateTopicEnable=true\nauthenticationEnabled=true\n"
+        R"(initAuthenticationUser={"username":"admin","password":"secret-of-admin"})");
+  real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {
+    Command cluster(home_, "mqstandalone --no-proxy --demo 0 --bind-address 127.0.0.1 " +
+                               FreePortFlags(ctx, runtime));
+    const std::string at = " -n " + Captured(cluster.ReadUntil("Ctrl-C"), R"(NameServer (\S+))");
+    EXPECT_THAT(OutputOf("ROCKETMQ_ACCESS_KEY=admin ROCKETMQ_SECRET_KEY=secret-of-admin "
+                         "mqbench --raw --windows 40 --count 100 --warmup 0 --no-consume" +
+                         at),
+                ContainsRegex("^exit 0: send window 40: 100 messages .* 0 failed"));
+  });
+}
+
 TEST_F(Daemons, MqbenchPausesAroundEachMeasuredRunButNotTheWarmUp) {
   real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {
     Command cluster(home_, "mqstandalone --no-proxy --demo 0 --bind-address 127.0.0.1 " +

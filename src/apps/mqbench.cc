@@ -46,7 +46,7 @@ constexpr Flag kFlags[] = {
     {.long_name = "batch", .takes_value = true, .help = "Messages per send (default: 1)"},
     {.long_name = "async", .help = "Send asynchronously, one message per request"},
     {.long_name = "raw",
-     .help = "Repeat one pre-encoded, unsigned request to one queue, which costs the client least"},
+     .help = "Repeat one pre-encoded request to one queue, which costs the client least"},
     {.long_name = "auto-batch",
      .help = "Send asynchronously, and let the producer batch the messages"},
     {.long_name = "pull-batch", .takes_value = true, .help = "Messages per pull (default: 32)"},
