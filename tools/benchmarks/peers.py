@@ -102,7 +102,7 @@ class NatsCluster(Peer):
     name = Nats.name
     program = Nats.program
 
-    def __init__(self, directory: pathlib.Path, synced: bool) -> None:
+    def __init__(self, directory: pathlib.Path, synced: bool = False) -> None:
         super().__init__(directory, synced)
         self.members = [Nats(directory / f"n{i}", synced) for i in range(3)]
         self.address = ",".join(member.address for member in self.members)

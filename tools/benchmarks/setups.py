@@ -1,90 +1,144 @@
-"""The set-ups of ours that tools/bench measures besides a single open broker."""
+"""The set-ups of RocketMQ's servers that tools/bench measures."""
 
 import contextlib
-import json
 import os
 import subprocess
+from argparse import Namespace
 from pathlib import Path
+from typing import NamedTuple
 from unittest import mock
 
-from lib import certificates, groups, servers
+from benchmarks.loads import Command
+from lib import certificates, closed_cluster, groups, servers
+from lib.closed_cluster import ADMIN
 
-ADMIN = {"ROCKETMQ_ACCESS_KEY": "admin", "ROCKETMQ_SECRET_KEY": "secret of the admin"}
-USER = {"ROCKETMQ_ACCESS_KEY": "bench", "ROCKETMQ_SECRET_KEY": "secret of the load"}
+USER = closed_cluster.User("bench", "secret-of-the-load")
 OTHER_POLICIES = 9  # The user has these besides the one that allows its sends.
 
+# The limits of a pull are Apache's keys, whose defaults are 32 messages and 256 KiB.
+BEST_KEYS = {"waitTimeMillsInSendQueue": 5000, "maxTransferCountOnMessageInMemory": 1024,
+             "maxTransferBytesOnMessageInMemory": 1 << 20}
 
-class OurGroup:
-    """A NameServer and a DLedger group of three."""
 
-    name = "ours"
+class Build(NamedTuple):
+    servers: Path  # the directory of the servers' programs
+    tools: Path  # that of mqbench and mqadmin
 
-    def __init__(self, directory: Path, binaries: Path, keys: groups.Keys) -> None:
-        self.directory, self.keys = directory, keys
-        self.group = groups.new_group(directory, binaries)
-        self.address = self.group.address
+
+def builds(options: Namespace) -> dict[str, Build]:
+    """By the names of their columns. All get their load from the same mqbench."""
+    ours = {"ours": Build(options.bin, options.bin)}
+    return {**ours, "other": Build(options.beside, options.bin)} if options.beside else ours
+
+
+def mqbench_command(tools: Path, address: str) -> Command:
+    return [tools / "mqbench", "--json", "--namesrv", address]
+
+
+class Ours:
+    """Our servers. While they run, programs that are started get their user and TLS settings."""
+
+    address = ""  # of the NameServer
+    master = ""  # the address of the broker that takes the sends
+
+    def __init__(self, directory: Path, build: Build, keys: groups.Keys, *, signed: bool = False,
+                 tls: bool = False) -> None:
+        self.directory, self.build, self.signed, self.tls = directory, build, signed, tls
+        self.keys = {**keys, **closed_cluster.CLOSED} if signed else keys
         self.running = contextlib.ExitStack()
 
     def start(self) -> None:
-        self.running.enter_context(self.group).start_dledger(self.keys)
-        self.group.master(replicas=2)
+        self.directory.mkdir(parents=True)
+        if self.tls:
+            authority = certificates.Authority(self.directory)
+            self.running.enter_context(authority.used_by_servers("permissive"))
+        self.start_servers()
+        if self.signed:
+            self.create_user()
+            self.running.enter_context(mock.patch.dict(os.environ, USER.environment()))
+
+    def start_servers(self) -> None:
+        raise NotImplementedError
+
+    def pids(self) -> dict[str, int]:
+        raise NotImplementedError
+
+    def load_command(self) -> Command:
+        return mqbench_command(self.build.tools, self.address)
+
+    def stop(self) -> None:
+        self.running.close()
+
+    def create_user(self) -> None:
+        topics = ["Topic:bench-*", *(f"Topic:other-{i}" for i in range(OTHER_POLICIES))]
+        self.mqadmin("createUser", "-u", USER.name, "-p", USER.secret)
+        self.mqadmin("createAcl", "-s", f"User:{USER.name}", "-r", ",".join(topics), "-a", "Pub",
+                     "-d", "Allow")
+
+    def mqadmin(self, *arguments: str) -> None:
+        done = subprocess.run([self.build.tools / "mqadmin", *arguments, "-b", self.master],
+                              env={**os.environ, **ADMIN.environment()}, capture_output=True,
+                              text=True, check=False, timeout=60)
+        if done.returncode != 0:
+            raise servers.Trouble(f"mqadmin {arguments[0]}: {done.stdout}{done.stderr}")
+
+
+class OurBroker(Ours):
+    """A NameServer and a broker."""
+
+    def start_servers(self) -> None:
+        self.servers = servers.OurServers(self.directory, self.build.servers, self.keys)
+        self.address, self.master = self.servers.address, f"127.0.0.1:{self.servers.broker_port}"
+        self.running.callback(self.servers.stop)
+        self.ready_seconds: float = self.servers.start()
+
+    def pids(self) -> dict[str, int]:
+        return dict(self.servers.pids())
+
+
+class OurGroup(Ours):
+    """A NameServer and a DLedger group of three."""
+
+    def start_servers(self) -> None:
+        self.group = groups.new_group(self.directory, self.build.servers)
+        self.address = self.group.address
+        self.running.enter_context(self.group)
+        self.master = self.start_brokers().address
+
+    def start_brokers(self) -> groups.Member:
+        """Returns the master."""
+        self.group.start_dledger(self.keys)
+        return self.group.master(replicas=2)
 
     def pids(self) -> dict[str, int]:
         started = {each.name: each.process.pid
                    for each in (*self.group.members, *self.group.controllers) if each.process}
         return {"namesrv": self.group.namesrv.pid, **started}
 
-    def stop(self) -> None:
-        self.running.close()
-
 
 class OurPair(OurGroup):
     """A NameServer, two brokers in controller mode, and three controllers."""
 
-    def start(self) -> None:
-        self.running.enter_context(self.group)
-        self.group.controlled_master(self.group.start_controller_pair(self.keys))
+    def start_brokers(self) -> groups.Member:
+        return self.group.controlled_master(self.group.start_controller_pair(self.keys))
 
 
-class SecuredServers:
-    """A NameServer and a broker. While they run, programs that are started get their settings."""
+class ApacheBroker:
+    """Apache's NameServer and broker."""
 
-    name = "ours"
-
-    def __init__(self, directory: Path, binaries: Path, keys: groups.Keys, *, signed: bool,
-                 tls: bool) -> None:
-        self.directory, self.binaries, self.signed, self.tls = directory, binaries, signed, tls
-        first_user = dict(zip(("username", "password"), ADMIN.values(), strict=True))
-        access = {"authenticationEnabled": "true", "authorizationEnabled": "true",
-                  "initAuthenticationUser": json.dumps(first_user)}
-        all_keys = {**keys, **access} if signed else keys
-        self.servers = servers.OurServers(directory, binaries, all_keys)
+    def __init__(self, directory: Path, tools: Path, keys: groups.Keys) -> None:
+        self.directory, self.tools = directory, tools
+        self.servers = servers.JavaServers(directory, keys)
         self.address: str = self.servers.address
-        self.running = contextlib.ExitStack()
 
     def start(self) -> None:
-        if self.tls:
-            authority = certificates.Authority(self.directory)
-            self.running.enter_context(authority.used_by_servers("permissive"))
-        self.running.callback(self.servers.stop)
-        self.servers.start()
-        if self.signed:
-            name, password = USER.values()
-            topics = ["Topic:bench-*", *(f"Topic:other-{i}" for i in range(OTHER_POLICIES))]
-            self.mqadmin("createUser", "-u", name, "-p", password)
-            self.mqadmin("createAcl", "-s", f"User:{name}", "-r", ",".join(topics), "-a", "Pub",
-                         "-d", "Allow")
-            self.running.enter_context(mock.patch.dict(os.environ, USER))
-
-    def mqadmin(self, *arguments: str) -> None:
-        done = subprocess.run(
-            [self.binaries / "mqadmin", *arguments, "-b", f"127.0.0.1:{self.servers.broker_port}"],
-            env={**os.environ, **ADMIN}, capture_output=True, text=True, check=False, timeout=60)
-        if done.returncode != 0:
-            raise servers.Trouble(f"mqadmin {arguments[0]}: {done.stdout}{done.stderr}")
+        self.ready_seconds: float = self.servers.start()
 
     def pids(self) -> dict[str, int]:
         return dict(self.servers.pids())
 
+    def load_command(self) -> Command:
+        return mqbench_command(self.tools, self.address)
+
     def stop(self) -> None:
-        self.running.close()
+        self.servers.stop()

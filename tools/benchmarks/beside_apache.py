@@ -1,0 +1,67 @@
+"""The default comparison of tools/bench: one broker of ours beside Apache's, or another build's."""
+
+from argparse import Namespace
+from pathlib import Path
+
+from benchmarks import loads, setups
+from benchmarks.table import Column, Comparison, Round, Row, cpu_row, latency_rows, rate_row
+
+# What both get: small files, so that none is created in the middle of a short run by one of the
+# two alone, and no refusals because the machine is busy.
+BROKER_KEYS = {"mappedFileSizeCommitLog": 64 * 1024 * 1024, "waitTimeMillsInSendQueue": 5000}
+WINDOWS = ["--windows", "128,1"]
+WITH_FILTER_SERVER = "Filter Server"
+
+
+def rows_of_sends_and_reads(prefix: str) -> list[Row]:
+    def sends(window: int) -> list[Row]:
+        key = f"{prefix}send{window}"
+        return [rate_row(key, f"send, {window} in flight"), *latency_rows(key, "50", "99", "99.9"),
+                cpu_row(key)]
+    return [*sends(128), *sends(1),
+            rate_row(f"{prefix}consume", "consume"), cpu_row(f"{prefix}consume")]
+
+
+ROWS = [
+    *rows_of_sends_and_reads(""),
+    rate_row("transactions", "transactions", "commits/s"),
+    cpu_row("transactions", unit="µs/commit"),
+    rate_row("due", "timed messages that are due"), cpu_row("due"),
+    rate_row("conditions", "sent and consumed with SQL filters"),
+    cpu_row("conditions", "  CPU of broker and NameServer"),
+    Row("ready_ms", "start until ready", "ms", 0, False),
+    Row("idle_mib", "memory, idle", "MiB", 1, False),
+    Row("peak_mib", "memory, peak", "MiB", 1, False),
+]
+
+
+def comparison(options: Namespace) -> Comparison:
+    def measure_round(directory: Path, columns: Round) -> None:
+        for column in columns.values():
+            measure(directory, options, column)
+
+    if options.only:
+        names = [options.only]
+    elif options.groups:
+        names = [WITH_FILTER_SERVER, "broker alone"]
+    else:
+        names = ["ours", "other" if options.beside else "java"]
+    return Comparison(ROWS, names, measure_round)
+
+
+def measure(directory: Path, options: Namespace, column: Column) -> None:
+    cluster: setups.ApacheBroker | setups.OurBroker
+    if column.name == "java":
+        cluster = setups.ApacheBroker(directory, options.bin, BROKER_KEYS)
+    else:
+        build = setups.builds(options)["other" if column.name == "other" else "ours"]
+        cluster = setups.OurBroker(directory, build, BROKER_KEYS)
+    with loads.running(cluster):
+        column.figures["ready_ms"] = cluster.ready_seconds * 1000
+        if isinstance(cluster, setups.OurBroker) and column.name == WITH_FILTER_SERVER:
+            cluster.servers.start_filter_server()
+        column.figures["idle_mib"] = loads.memory_mib(cluster, "VmRSS")
+        flags = [*WINDOWS, *(["--deferred"] if options.deferred else []),
+                 *(["--groups", options.groups] if options.groups else [])]
+        loads.run_load(cluster, options, flags, column)
+        column.figures["peak_mib"] = loads.memory_mib(cluster, "VmHWM")

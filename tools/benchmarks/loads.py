@@ -1,0 +1,82 @@
+"""Runs a load program of tools/bench on servers, and collects its figures.
+
+The programs (mqbench, and peerbench for the peers) take the same flags. Each prints a line of JSON
+for each of its runs.
+"""
+
+import contextlib
+import json
+import shutil
+import subprocess
+from argparse import Namespace
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any, Protocol
+
+from benchmarks.table import Column
+from lib import servers
+
+Command = Sequence[str | Path]
+Result = dict[str, Any]  # of one run
+
+# With these flags mqbench is as fast as it can be.
+BEST_FLAGS = ["--async", "--pull-batch", "1024"]
+ONE_QUEUE = ["--queues", "1"]
+RAW = ["--raw", *ONE_QUEUE]
+
+
+class Cluster(Protocol):
+    directory: Path
+
+    def start(self) -> object: ...
+
+    def pids(self) -> dict[str, int]: ...
+
+    def load_command(self) -> Command: ...
+
+    def stop(self) -> None: ...
+
+
+@contextlib.contextmanager
+def running(cluster: Cluster) -> Iterator[None]:
+    """Afterwards the servers and their files are gone."""
+    try:
+        cluster.start()
+        yield
+    finally:
+        cluster.stop()
+    shutil.rmtree(cluster.directory)
+
+
+def run_load(cluster: Cluster, options: Namespace, flags: Sequence[str], column: Column,
+             prefix: str = "") -> None:
+    """Adds the figures of each run to the column, under keys such as PREFIXsend64.p99_us."""
+    command = [*cluster.load_command(), *flags]
+    for result in results_of(cluster, options, command, column):
+        column.add(prefix + name_of(result), numbers_of(result))
+
+
+def results_of(cluster: Cluster, options: Namespace, command: Command,
+               column: Column) -> list[Result]:
+    """A flag of `command` takes the place of the same one of `options`."""
+    usual = {"--count": options.count, "--seconds": options.seconds,
+             "--warmup": min(options.warmup, options.count),
+             "--server-pids": ",".join(map(str, cluster.pids().values()))}
+    added = [str(word) for flag in usual.items() if flag[0] not in command for word in flag]
+    done = subprocess.run([*command, *added], stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode != 0:
+        print(f"{column.name}: {Path(command[0]).name} ended with {done.returncode}")
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def name_of(result: Result) -> str:
+    return f"{result['phase']}{result['window'] or ''}"
+
+
+def numbers_of(result: Result) -> dict[str, float]:
+    return {key: value for key, value in result.items() if isinstance(value, int | float)}
+
+
+def memory_mib(cluster: Cluster, key: str) -> float:
+    """VmRSS (now) or VmHWM (the peak) of all its processes."""
+    return float(sum(servers.memory_kib(pid, key) for pid in cluster.pids().values()) / 1024)

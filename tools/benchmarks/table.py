@@ -1,0 +1,90 @@
+"""The table of tools/bench: a row for each figure, and a column for each kind of servers."""
+
+import statistics
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+
+class Row(NamedTuple):
+    key: str  # of its figure in a Column
+    what: str
+    unit: str
+    decimals: int
+    more_is_better: bool
+
+
+class Column:
+    """What one round has measured with one kind of servers."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.figures: dict[str, float] = {}
+
+    def add(self, load: str, figures: Mapping[str, float]) -> None:
+        """Stores each figure under the key LOAD.NAME, and prints the main ones."""
+        self.figures |= {f"{load}.{name}": value for name, value in figures.items()}
+        shown = (f"{name} {value:.{2 if value < 100 else 0}f}" for name, value in figures.items()
+                 if value and name.endswith(("per_second", "cpu_us", "p99_us")))
+        print(f"{self.name} {load}: {', '.join(shown)}", flush=True)
+
+
+Round = Mapping[str, Column]  # by name
+
+
+class Comparison(NamedTuple):
+    rows: Sequence[Row]
+    columns: Sequence[str]
+    # Fills the columns of a round. The servers go into the directory, which does not exist yet.
+    measure: Callable[[Path, Round], None]
+    notes: str = ""  # printed below the table
+
+
+def rate_row(key: str, what: str, unit: str = "messages/s") -> Row:
+    return Row(f"{key}.per_second", what, unit, 0, True)
+
+
+def cpu_row(key: str, what: str = "  server CPU", unit: str = "µs/message") -> Row:
+    return Row(f"{key}.server_cpu_us", what, unit, 2, False)
+
+
+def latency_rows(key: str, *percentiles: str) -> list[Row]:
+    return [Row(f"{key}.p{name.replace('.', '')}_us", f"  latency p{name}", "µs", 0, False)
+            for name in percentiles]
+
+
+def rows_of_sends(key: str, what: str) -> list[Row]:
+    return [rate_row(key, what), cpu_row(key),
+            Row(f"{key}.client_cpu_us", "  load generator's CPU", "µs/message", 2, False),
+            *latency_rows(key, "99", "99.9")]
+
+
+def print_table(comparison: Comparison, rounds: Sequence[Round]) -> None:
+    names = comparison.columns
+    headings = [*names, "ratio"] if len(names) > 1 else names
+    print(f"\n| median | unit | {' | '.join(headings)} |")
+    print("|---|---|" + "---:|" * len(headings))
+    for row in comparison.rows:
+        values = [median(row.key, [each[name] for each in rounds]) for name in names]
+        if all(value is None for value in values):
+            continue
+        cells = ["-" if value is None else f"{value:.{row.decimals}f}" for value in values]
+        if len(names) > 1:
+            cells.append(ratio(values[0], values[1:], row.more_is_better))
+        print(f"| {row.what.replace('  ', '&nbsp;&nbsp;')} | {row.unit} | {' | '.join(cells)} |")
+    if len(names) > 1:
+        print("\nratio: how many times better the first is than the best other (below 1: worse).")
+    if comparison.notes:
+        print(f"\n{comparison.notes}")
+
+
+def median(key: str, columns: Sequence[Column]) -> float | None:
+    measured = [column.figures[key] for column in columns if key in column.figures]
+    return statistics.median(measured) if measured else None
+
+
+def ratio(first: float | None, others: Sequence[float | None], more_is_better: bool) -> str:
+    known = [other for other in others if other is not None]
+    if not first or not known or not all(known):
+        return "-"
+    return f"{first / max(known) if more_is_better else min(known) / first:.2f}"
