@@ -64,4 +64,5 @@ def measure(directory: Path, options: Namespace, column: Column) -> None:
         flags = [*WINDOWS, *(["--deferred"] if options.deferred else []),
                  *(["--groups", options.groups] if options.groups else [])]
         loads.run_load(cluster, options, flags, column)
-        column.figures["peak_mib"] = loads.memory_mib(cluster, "VmHWM")
+        if not column.failures:
+            column.figures["peak_mib"] = loads.memory_mib(cluster, "VmHWM")

@@ -136,7 +136,8 @@ def measure_loads(cluster: Cluster, chosen: Sequence[Load], options: Namespace,
                                        if key.startswith(f"{source}.")}
             else:
                 loads.run_load(cluster, options, flags, column, prefix)
-            column.figures.setdefault("peak_mib", loads.memory_mib(cluster, "VmHWM"))
+            if not column.failures:
+                column.figures.setdefault("peak_mib", loads.memory_mib(cluster, "VmHWM"))
 
 
 def measure_latencies(products: Mapping[str, Product], setup: str, options: Namespace,
@@ -150,4 +151,5 @@ def measure_latencies(products: Mapping[str, Product], setup: str, options: Name
         if cluster := products[name](directory, setup):
             load = Load(prefix, ["--rate", str(rate)], ONE_QUEUE)
             measure_loads(cluster, [load], options, columns[name])
-            columns[name].figures[f"{prefix}delivery.rate"] = rate
+            if f"{prefix}delivery.messages" in columns[name].figures:
+                columns[name].figures[f"{prefix}delivery.rate"] = rate

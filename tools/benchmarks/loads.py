@@ -58,15 +58,36 @@ def run_load(cluster: Cluster, options: Namespace, flags: Sequence[str], column:
 
 def results_of(cluster: Cluster, options: Namespace, command: Command,
                column: Column) -> list[Result]:
-    """A flag of `command` takes the place of the same one of `options`."""
+    """Returns the runs that are complete, and notes the others as failures of the column.
+
+    A flag of `command` takes the place of the same one of `options`.
+    """
     usual = {"--count": options.count, "--seconds": options.seconds,
              "--warmup": min(options.warmup, options.count),
              "--server-pids": ",".join(map(str, cluster.pids().values()))}
     added = [str(word) for flag in usual.items() if flag[0] not in command for word in flag]
     done = subprocess.run([*command, *added], stdout=subprocess.PIPE, text=True, check=False)
+    results = [json.loads(line) for line in done.stdout.splitlines()]
+    if ended := [name for name, pid in cluster.pids().items() if not is_running(pid)]:
+        raise servers.Trouble(f"{column.name}: {' and '.join(ended)} ended during a load")
     if done.returncode != 0:
-        print(f"{column.name}: {Path(command[0]).name} ended with {done.returncode}")
-    return [json.loads(line) for line in done.stdout.splitlines()]
+        column.fail(f"{Path(command[0]).name} ended with {done.returncode}")
+    return [result for result in results if is_complete(result, column)]
+
+
+def is_running(pid: int) -> bool:
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+def is_complete(result: Result, column: Column) -> bool:
+    if result["failed"] or not result["messages"]:
+        column.fail(f"{name_of(result)}: {result['failed']} sends failed, and "
+                    f"{result['messages']} succeeded")
+        return False
+    return True
 
 
 def name_of(result: Result) -> str:

@@ -78,3 +78,5 @@ def main():
             rounds.append({name: table.Column(name) for name in comparison.columns})
             comparison.measure(pathlib.Path(base) / "servers", rounds[-1])
     table.print_table(comparison, rounds)
+    if failures := table.failures(rounds):
+        raise servers.Trouble("the table leaves out these failed loads:\n" + "\n".join(failures))

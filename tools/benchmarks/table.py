@@ -20,6 +20,7 @@ class Column:
     def __init__(self, name: str) -> None:
         self.name = name
         self.figures: dict[str, float] = {}
+        self.failures: list[str] = []
 
     def add(self, load: str, figures: Mapping[str, float]) -> None:
         """Stores each figure under the key LOAD.NAME, and prints the main ones."""
@@ -27,6 +28,11 @@ class Column:
         shown = (f"{name} {value:.{2 if value < 100 else 0}f}" for name, value in figures.items()
                  if value and name.endswith(("per_second", "cpu_us", "p99_us")))
         print(f"{self.name} {load}: {', '.join(shown)}", flush=True)
+
+    def fail(self, reason: str) -> None:
+        """Notes why figures are missing."""
+        self.failures.append(f"{self.name}: {reason}")
+        print(self.failures[-1], flush=True)
 
 
 Round = Mapping[str, Column]  # by name
@@ -76,6 +82,11 @@ def print_table(comparison: Comparison, rounds: Sequence[Round]) -> None:
         print("\nratio: how many times better the first is than the best other (below 1: worse).")
     if comparison.notes:
         print(f"\n{comparison.notes}")
+
+
+def failures(rounds: Sequence[Round]) -> list[str]:
+    return [f"round {number}, {failure}" for number, columns in enumerate(rounds, 1)
+            for column in columns.values() for failure in column.failures]
 
 
 def median(key: str, columns: Sequence[Column]) -> float | None:
