@@ -4,7 +4,8 @@ from argparse import Namespace
 from pathlib import Path
 
 from benchmarks import loads, setups
-from benchmarks.table import Column, Comparison, Round, Row, cpu_row, latency_rows, rate_row
+from benchmarks.table import (LIBRARY, Column, Comparison, Round, Row, by_client, cpu_row,
+                              latency_rows, rate_row)
 
 # What both get: small files, so that none is created in the middle of a short run by one of the
 # two alone, and no refusals because the machine is busy.
@@ -23,15 +24,16 @@ def rows_of_sends_and_reads(prefix: str) -> list[Row]:
 
 
 ROWS = [
-    *rows_of_sends_and_reads(""),
-    rate_row("transactions", "transactions", "commits/s"),
-    cpu_row("transactions", unit="µs/commit"),
-    rate_row("due", "timed messages that are due"), cpu_row("due"),
-    rate_row("conditions", "sent and consumed with SQL filters"),
-    cpu_row("conditions", "  CPU of broker and NameServer"),
+    *by_client(LIBRARY,
+               *rows_of_sends_and_reads(""),
+               rate_row("transactions", "transactions", "commits/s"),
+               cpu_row("transactions", unit="µs/commit"),
+               rate_row("due", "timed messages that are due"), cpu_row("due"),
+               rate_row("conditions", "sent and consumed with SQL filters"),
+               cpu_row("conditions", "  CPU of broker and NameServer")),
     Row("ready_ms", "start until ready", "ms", 0, False),
     Row("idle_mib", "memory, idle", "MiB", 1, False),
-    Row("peak_mib", "memory, peak", "MiB", 1, False),
+    Row("peak_mib", "memory, peak", "MiB", 1, False, LIBRARY),
 ]
 
 

@@ -9,8 +9,8 @@ from typing import NamedTuple
 from benchmarks import loads, peers, setups
 from benchmarks.loads import ONE_QUEUE, RAW, Cluster
 from benchmarks.setups import BEST_KEYS
-from benchmarks.table import (Column, Comparison, Round, Row, cpu_row, latency_rows, rate_row,
-                              rows_of_sends)
+from benchmarks.table import (BATCHING, LIBRARY, RAW_FRAMES, Column, Comparison, Round, Row,
+                              by_client, cpu_row, latency_rows, rate_row, rows_of_sends)
 
 # Makes a product's servers for a set-up, in a directory. None: it is not measured in that set-up.
 Product = Callable[[Path, str], Cluster | None]
@@ -47,32 +47,36 @@ LATENCIES = {"single": ("", "library.send4096"), "replicas": ("replicas.", "repl
 
 
 def rows_of_delivery(key: str, what: str) -> list[Row]:
-    return [Row(f"{key}.rate", f"{what}, at", "messages/s", 0, True),
-            *latency_rows(key, "50", "99", "99.9")]
+    return by_client(LIBRARY, Row(f"{key}.rate", f"{what}, at", "messages/s", 0, True),
+                     *latency_rows(key, "50", "99", "99.9"))
 
 
 def rows_of_replicas(what: str) -> list[Row]:
-    return [*rows_of_sends("replicas.send1", f"{what}, 1 in flight"),
-            *rows_of_sends("replicas.send64", f"{what}, 64 in flight"),
-            *rows_of_sends("replicas.send4096", f"{what}, 4,096 in flight"),
+    return [*by_client(RAW_FRAMES,
+                       *rows_of_sends("replicas.send1", f"{what}, 1 in flight"),
+                       *rows_of_sends("replicas.send64", f"{what}, 64 in flight"),
+                       *rows_of_sends("replicas.send4096", f"{what}, 4,096 in flight")),
             *rows_of_delivery("replicas.delivery", f"{what}, send to consumer")]
 
 
 ROWS = [
-    *rows_of_sends("send1", "send 1 KiB, 1 in flight"),
-    *rows_of_sends("send64", "send 1 KiB, 64 in flight"),
-    *rows_of_sends("again.send4096", "send 1 KiB, 4,096 in flight"),
-    Row("again.send4096.max_us", "  latency, longest", "µs", 0, False),
-    *rows_of_sends("small.send64", "send 128 bytes, 64 in flight"),
-    *rows_of_sends("synced.send64", "send 1 KiB, synced, 64 in flight"),
-    *rows_of_sends("library.send64", "send 1 KiB, 64 in flight"),
-    *rows_of_sends("library.send4096", "send 1 KiB, 4,096 in flight"),
-    *rows_of_sends("joined.send4096", "send 1 KiB, 4,096 in flight"),
-    *rows_of_sends("small_joined.send4096", "send 128 bytes, 4,096 in flight"),
+    *by_client(RAW_FRAMES,
+               *rows_of_sends("send1", "send 1 KiB, 1 in flight"),
+               *rows_of_sends("send64", "send 1 KiB, 64 in flight"),
+               *rows_of_sends("again.send4096", "send 1 KiB, 4,096 in flight"),
+               Row("again.send4096.max_us", "  latency, longest", "µs", 0, False),
+               *rows_of_sends("small.send64", "send 128 bytes, 64 in flight"),
+               *rows_of_sends("synced.send64", "send 1 KiB, synced, 64 in flight")),
+    *by_client(LIBRARY,
+               *rows_of_sends("library.send64", "send 1 KiB, 64 in flight"),
+               *rows_of_sends("library.send4096", "send 1 KiB, 4,096 in flight")),
+    *by_client(BATCHING,
+               *rows_of_sends("joined.send4096", "send 1 KiB, 4,096 in flight"),
+               *rows_of_sends("small_joined.send4096", "send 128 bytes, 4,096 in flight")),
     *rows_of_delivery("delivery", "send to consumer"),
-    rate_row("joined.consume", "read 1 KiB"), cpu_row("joined.consume"),
+    *by_client(LIBRARY, rate_row("joined.consume", "read 1 KiB"), cpu_row("joined.consume")),
+    *by_client(RAW_FRAMES, Row("peak_mib", "memory, peak of the first load", "MiB", 0, False)),
     *rows_of_replicas("three replicas"),
-    Row("peak_mib", "memory, peak of the first load", "MiB", 0, False),
 ]
 
 
@@ -83,7 +87,7 @@ def comparison(options: Namespace) -> Comparison:
     for kind in () if options.beside else peers.KINDS:
         if kind.installed():
             products[kind.name] = functools.partial(peer_servers, kind)
-            notes = f"What is unfair:\n{peers.UNFAIR}"
+            notes = f"{peers.CLIENTS}\n\nWhat is unfair:\n{peers.UNFAIR}"
         else:
             print(f"{kind.name} is left out: tools/bench_peers/install installs it")
     measure = functools.partial(measure_round, products, options.setups or SETUPS, options)
@@ -136,7 +140,7 @@ def measure_loads(cluster: Cluster, chosen: Sequence[Load], options: Namespace,
                                        if key.startswith(f"{source}.")}
             else:
                 loads.run_load(cluster, options, flags, column, prefix)
-            if not column.failures:
+            if chosen is LOADS["single"] and not column.failures:
                 column.figures.setdefault("peak_mib", loads.memory_mib(cluster, "VmHWM"))
 
 

@@ -13,6 +13,7 @@ from lib import servers
 HOME = servers.ROOT / "build" / "peers"
 
 # What a reader of the table has to know.
+CLIENTS = "The client in the table is ours. In all rows NATS has nats.go, and Kafka has franz-go."
 UNFAIR = """\
 - Kafka's client joins the messages in flight into batches, and its server works for each batch.
   NATS and ours get a request for each message, but for our rows with auto_batch. Ours works once
@@ -25,8 +26,7 @@ UNFAIR = """\
   reads 4 queues, as it has one pull at a time for each; the peers read one stream or partition.
 - Each has its own client (C++ for ours, Go for the peers), on the same processors as the server.
   A rate may be the client's limit; the server's CPU is not.
-- Our single sends come from mqbench --raw, which encodes a request once, except in the rows of the
-  C++ producer. The peers' loads always go through their client libraries.
+- Our rows with the client "raw" bypass the client library. The peers' loads always use theirs.
 - Kafka is also its controller; our NameServer is counted with our broker. Kafka's heap is 1 GiB,
   as its start script has it, and its compiler may still be at work after the warm-up.
 - Without a sync, all three answer once the message is in the page cache. NATS can answer earlier

@@ -4,11 +4,12 @@ from argparse import Namespace
 from pathlib import Path
 
 from benchmarks import loads, setups
-from benchmarks.table import Column, Comparison, Round, rows_of_sends
+from benchmarks.table import LIBRARY, Column, Comparison, Round, by_client, rows_of_sends
 
 KINDS = ("open", "signed", "TLS")
-ROWS = [row for kind in KINDS
-        for row in rows_of_sends(f"{kind}.send64", f"{kind}, 1 KiB, 64 in flight")]
+ROWS = by_client(LIBRARY, *(
+    row for kind in KINDS
+    for row in rows_of_sends(f"{kind}.send64", f"{kind}, 1 KiB, 64 in flight")))
 
 
 def comparison(options: Namespace) -> Comparison:

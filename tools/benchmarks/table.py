@@ -5,6 +5,13 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+RAW_FRAMES, LIBRARY, BATCHING = "raw", "C++", "C++ batching"
+CLIENTS = {
+    RAW_FRAMES: "mqbench --raw, which encodes a request once and bypasses the client library",
+    LIBRARY: "our client library, with a request for each message",
+    BATCHING: "our client library with auto_batch",
+}
+
 
 class Row(NamedTuple):
     key: str  # of its figure in a Column
@@ -12,6 +19,7 @@ class Row(NamedTuple):
     unit: str
     decimals: int
     more_is_better: bool
+    client: str = "-"  # that put the load on RocketMQ's servers; see CLIENTS
 
 
 class Column:
@@ -46,6 +54,10 @@ class Comparison(NamedTuple):
     notes: str = ""  # printed below the table
 
 
+def by_client(client: str, *rows: Row) -> list[Row]:
+    return [row._replace(client=client) for row in rows]
+
+
 def rate_row(key: str, what: str, unit: str = "messages/s") -> Row:
     return Row(f"{key}.per_second", what, unit, 0, True)
 
@@ -68,8 +80,9 @@ def rows_of_sends(key: str, what: str) -> list[Row]:
 def print_table(comparison: Comparison, rounds: Sequence[Round]) -> None:
     names = comparison.columns
     headings = [*names, "ratio"] if len(names) > 1 else names
-    print(f"\n| median | unit | {' | '.join(headings)} |")
-    print("|---|---|" + "---:|" * len(headings))
+    print(f"\n| median | client | unit | {' | '.join(headings)} |")
+    print("|---|---|---|" + "---:|" * len(headings))
+    used = set()
     for row in comparison.rows:
         values = [median(row.key, [each[name] for each in rounds]) for name in names]
         if all(value is None for value in values):
@@ -77,9 +90,15 @@ def print_table(comparison: Comparison, rounds: Sequence[Round]) -> None:
         cells = ["-" if value is None else f"{value:.{row.decimals}f}" for value in values]
         if len(names) > 1:
             cells.append(ratio(values[0], values[1:], row.more_is_better))
-        print(f"| {row.what.replace('  ', '&nbsp;&nbsp;')} | {row.unit} | {' | '.join(cells)} |")
+        what = row.what.replace("  ", "&nbsp;&nbsp;")
+        print(f"| {what} | {row.client} | {row.unit} | {' | '.join(cells)} |")
+        used.add(row.client)
+    print()
+    for client, meaning in CLIENTS.items():
+        if client in used:
+            print(f"{client}: {meaning}.")
     if len(names) > 1:
-        print("\nratio: how many times better the first is than the best other (below 1: worse).")
+        print("ratio: how many times better the first is than the best other (below 1: worse).")
     if comparison.notes:
         print(f"\n{comparison.notes}")
 
