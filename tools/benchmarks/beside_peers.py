@@ -82,9 +82,12 @@ ROWS = [
 
 def comparison(options: Namespace) -> Comparison:
     products: dict[str, Product] = {name: functools.partial(our_servers, build)
-                                    for name, build in setups.builds(options).items()}
+                                    for name, build in setups.builds(options).items()
+                                    if options.only in (None, name)}
     notes = ""
     for kind in () if options.beside else peers.KINDS:
+        if options.only not in (None, kind.name):
+            continue
         if kind.installed():
             products[kind.name] = functools.partial(peer_servers, kind)
             notes = f"{peers.CLIENTS}\n\nWhat is unfair:\n{peers.UNFAIR}"

@@ -1,11 +1,13 @@
 """Runs a load program of tools/bench on servers, and collects its figures.
 
 The programs (mqbench, and peerbench for the peers) take the same flags. Each prints a line of JSON
-for each of its runs.
+for each of its runs. With --pause it also prints "begin" and "end" around the measured part of a
+run, and waits for a line after both.
 """
 
 import contextlib
 import json
+import os
 import shutil
 import subprocess
 from argparse import Namespace
@@ -13,6 +15,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Protocol
 
+from benchmarks.profiler import Profiler
 from benchmarks.table import Column
 from lib import servers
 
@@ -53,7 +56,7 @@ def run_load(cluster: Cluster, options: Namespace, flags: Sequence[str], column:
     """Adds the figures of each run to the column, under keys such as PREFIXsend64.p99_us."""
     command = [*cluster.load_command(), *flags]
     for result in results_of(cluster, options, command, column):
-        column.add(prefix + name_of(result), numbers_of(result))
+        add_result(column, prefix + name_of(result), result)
 
 
 def results_of(cluster: Cluster, options: Namespace, command: Command,
@@ -66,13 +69,41 @@ def results_of(cluster: Cluster, options: Namespace, command: Command,
              "--warmup": min(options.warmup, options.count),
              "--server-pids": ",".join(map(str, cluster.pids().values()))}
     added = [str(word) for flag in usual.items() if flag[0] not in command for word in flag]
-    done = subprocess.run([*command, *added], stdout=subprocess.PIPE, text=True, check=False)
-    results = [json.loads(line) for line in done.stdout.splitlines()]
+    if not (options.deferred or options.groups):
+        added.append("--pause")
+    with subprocess.Popen([*command, *added], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          text=True) as process:
+        try:
+            results = list(follow(process, options.profiler))
+        except BaseException:
+            process.kill()
+            raise
     if ended := [name for name, pid in cluster.pids().items() if not is_running(pid)]:
         raise servers.Trouble(f"{column.name}: {' and '.join(ended)} ended during a load")
-    if done.returncode != 0:
-        column.fail(f"{Path(command[0]).name} ended with {done.returncode}")
+    if process.returncode != 0:
+        column.fail(f"{Path(command[0]).name} ended with {process.returncode}")
     return [result for result in results if is_complete(result, column)]
+
+
+def follow(process: subprocess.Popen[str], profiler: Profiler | None) -> Iterator[Result]:
+    """Yields what the load prints of each run, with what was observed between its pauses."""
+    assert process.stdout
+    observed: Result = {}
+    for line in process.stdout:
+        if line == "begin\n":
+            with profiler.recording() if profiler else contextlib.nullcontext() as profile:
+                resume(process)
+                process.stdout.readline()  # It is "end", unless the load has failed and ended.
+            observed = {"profile": profile}
+            resume(process)
+        else:
+            yield json.loads(line) | observed
+
+
+def resume(process: subprocess.Popen[str]) -> None:
+    assert process.stdin
+    with contextlib.suppress(BrokenPipeError):
+        os.write(process.stdin.fileno(), b"\n")
 
 
 def is_running(pid: int) -> bool:
@@ -94,8 +125,11 @@ def name_of(result: Result) -> str:
     return f"{result['phase']}{result['window'] or ''}"
 
 
-def numbers_of(result: Result) -> dict[str, float]:
-    return {key: value for key, value in result.items() if isinstance(value, int | float)}
+def add_result(column: Column, load: str, result: Result) -> None:
+    column.add(load, {key: value for key, value in result.items()
+                      if isinstance(value, int | float)})
+    if result.get("profile"):
+        print(f"{column.name} {load}: the profile is {result['profile']}", flush=True)
 
 
 def memory_mib(cluster: Cluster, key: str) -> float:

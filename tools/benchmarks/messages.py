@@ -10,6 +10,7 @@
   tools/bench --peers --setups replicas --rate 30000    only three replicas; the rate for latencies
   tools/bench --security          ours without access control, with it, and with TLS
   tools/bench --pair              two replicas in controller mode beside three with DLedger
+  tools/bench --peers --setups replicas --only ours --rounds 1 --perf FILE    profiles with perf
 
 The load is mqbench of build/release/bin: ASYNC_FLUSH, one producer, bodies of 1 KiB, 128 sends in
 flight, then one at a time, then everything is consumed. Servers are fresh in each round. The table
@@ -24,9 +25,10 @@ what tools/interop needs.
 import argparse
 import os
 import pathlib
+import shlex
 import tempfile
 
-from benchmarks import beside_apache, beside_peers, security, table
+from benchmarks import beside_apache, beside_peers, profiler, security, table
 from lib import servers
 
 
@@ -37,7 +39,8 @@ def parse_options():
     parser.add_argument("--seconds", type=int, default=6, help="time limit of a load (default: 6)")
     parser.add_argument("--count", type=int, default=200_000, help="the most messages in a load")
     parser.add_argument("--warmup", type=int, default=20_000, help="unmeasured messages sent first")
-    parser.add_argument("--only", choices=("ours", "java"))
+    parser.add_argument("--only", choices=("ours", "java", "nats", "kafka"),
+                        help="measure only these servers")
     kind = parser.add_mutually_exclusive_group()
     kind.add_argument("--peers", action="store_true")
     kind.add_argument("--security", action="store_true")
@@ -50,9 +53,17 @@ def parse_options():
     parser.add_argument("--beside", type=pathlib.Path)
     parser.add_argument("--bin", type=pathlib.Path,
                         default=servers.ROOT / "build" / "release" / "bin")
+    parser.add_argument("--perf", type=pathlib.Path, metavar="FILE",
+                        help="profile each measured run, into FILE, FILE.2, FILE.3 and so on")
+    parser.add_argument("--perf-flags", type=shlex.split, default=[], metavar="FLAGS",
+                        help="further flags of perf record, as in --perf-flags=-g")
     options = parser.parse_args()
-    if options.only and (options.peers or options.security or options.pair):
-        parser.error("--only does not go with --peers, --security or --pair")
+    if options.only and (options.security or options.pair):
+        parser.error("--only does not go with --security or --pair")
+    if options.only not in (None, "ours", *(("nats", "kafka") if options.peers else ("java",))):
+        parser.error(f"this comparison has no column {options.only}")
+    if options.perf and (options.deferred or options.groups):
+        parser.error("--perf does not go with --deferred or --groups")
     if options.beside and (options.only or options.pair or options.groups):
         parser.error("--beside does not go with --only, --pair or --groups")
     return options
@@ -68,6 +79,7 @@ def comparison_of(options):
 
 def main():
     options = parse_options()
+    options.profiler = options.perf and profiler.Profiler(options.perf, options.perf_flags)
     comparison = comparison_of(options)
     (servers.ROOT / "build").mkdir(exist_ok=True)
     print(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.1f}")

@@ -50,12 +50,32 @@ var (
 	rate     = flag.Int("rate", 0, "instead: so many messages a second, and their time to a consumer")
 	replicas = flag.Int("replicas", 1, "of a stream of NATS; --address then names all servers")
 	sendOnly = flag.Bool("no-consume", false, "only send")
+	pauses   = flag.Bool("pause", false, "print begin and end around each run, and wait for a line after both")
 )
 
 type measured struct {
-	messages, failed int
-	took, serverCPU  time.Duration
-	latencies        []time.Duration
+	messages, failed           int
+	took, serverCPU, clientCPU time.Duration
+	latencies                  []time.Duration
+}
+
+// pause lets a script start a profiler or read counters, as mqbench does.
+func pause(event string) {
+	if *pauses {
+		fmt.Println(event)
+		fmt.Scanln()
+	}
+}
+
+// during notes the time and the processor time of load.
+func (m *measured) during(load func()) {
+	servers, self := numbers(*pids), []int{os.Getpid()}
+	pause("begin")
+	serverCPU, clientCPU, begin := cpuOf(servers), cpuOf(self), time.Now()
+	load()
+	m.took = time.Since(begin)
+	m.serverCPU, m.clientCPU = cpuOf(servers)-serverCPU, cpuOf(self)-clientCPU
+	pause("end")
 }
 
 func numbers(text string) (all []int) {
@@ -69,8 +89,8 @@ func numbers(text string) (all []int) {
 	return all
 }
 
-func serverCPU() (sum time.Duration) {
-	for _, pid := range numbers(*pids) {
+func cpuOf(processes []int) (sum time.Duration) {
+	for _, pid := range processes {
 		var used unix.Timespec
 		// The clock that clock_getcpuclockid(3) returns.
 		if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil {
@@ -81,26 +101,34 @@ func serverCPU() (sum time.Duration) {
 	return sum
 }
 
-func measureSends(to peer, outcomes <-chan outcome, window, count int, atMost time.Duration) measured {
+func randomBody() []byte {
 	body := make([]byte, *size)
 	rand.Read(body)
-	m := measured{latencies: make([]time.Duration, 0, count)}
-	cpu, begin := serverCPU(), time.Now()
+	return body
+}
+
+// sendAll keeps window sends in flight, and notes their outcomes.
+func (m *measured) sendAll(to peer, outcomes <-chan outcome, window, count int, atMost time.Duration) {
+	body, begin := randomBody(), time.Now()
 	for begun, open := 0, 0; ; open-- {
 		for ; open < window && begun < count && time.Since(begin) < atMost; begun, open = begun+1, open+1 {
 			to.send(body)
 		}
 		if open == 0 {
-			break
+			return
 		}
 		if next := <-outcomes; next.err == nil {
+			m.messages++
 			m.latencies = append(m.latencies, next.latency)
 		} else if m.failed++; m.failed == 1 {
 			log.Print("first failure: ", next.err)
 		}
 	}
-	m.messages, m.took, m.serverCPU = len(m.latencies), time.Since(begin), serverCPU()-cpu
-	slices.Sort(m.latencies)
+}
+
+func measureSends(to peer, outcomes <-chan outcome, window int) measured {
+	m := measured{latencies: make([]time.Duration, 0, *count)}
+	m.during(func() { m.sendAll(to, outcomes, window, *count, time.Duration(*seconds)*time.Second) })
 	return m
 }
 
@@ -109,9 +137,11 @@ func measureConsuming(from peer, count int) measured {
 	var m measured
 	var cpu time.Duration
 	var first time.Time
+	servers := numbers(*pids)
+	pause("begin")
 	err := from.consume(func([]byte) bool {
 		if m.messages == 0 {
-			cpu, first = serverCPU(), time.Now()
+			cpu, first = cpuOf(servers), time.Now()
 		}
 		m.messages++
 		return m.messages < count
@@ -119,7 +149,8 @@ func measureConsuming(from peer, count int) measured {
 	if err != nil {
 		log.Fatalf("%d of %d messages were delivered: %v", m.messages, count, err)
 	}
-	m.took, m.serverCPU = time.Since(first), serverCPU()-cpu
+	m.took, m.serverCPU = time.Since(first), cpuOf(servers)-cpu
+	pause("end")
 	return m
 }
 
@@ -152,36 +183,41 @@ func measureDelivery(via peer, outcomes <-chan outcome, earlier int) measured {
 	case err := <-ended:
 		log.Fatal("the consumer does not begin: ", err)
 	}
-	cpu, begin := serverCPU(), time.Now()
-	for begun := 0; begun < m.messages; time.Sleep(time.Millisecond) {
-		for due := int(time.Since(begin).Seconds() * float64(*rate)); begun < min(due, m.messages); begun++ {
-			body := make([]byte, max(*size, 8))
-			binary.BigEndian.PutUint64(body, uint64(time.Since(origin)))
-			via.send(body)
+	m.during(func() {
+		begin := time.Now()
+		for begun := 0; begun < m.messages; time.Sleep(time.Millisecond) {
+			for due := int(time.Since(begin).Seconds() * float64(*rate)); begun < min(due, m.messages); begun++ {
+				body := make([]byte, max(*size, 8))
+				binary.BigEndian.PutUint64(body, uint64(time.Since(origin)))
+				via.send(body)
+			}
 		}
-	}
-	m.took = time.Since(begin)
-	if err := <-ended; err != nil {
-		log.Fatal("not all messages were delivered: ", err)
-	}
-	m.serverCPU = serverCPU() - cpu
-	slices.Sort(m.latencies)
+		if err := <-ended; err != nil {
+			log.Fatal("not all messages were delivered: ", err)
+		}
+	})
 	return m
 }
 
 func (m measured) print(phase string, window int) {
+	slices.Sort(m.latencies)
 	percentile := func(part float64) float64 {
 		if len(m.latencies) == 0 {
 			return 0
 		}
 		return float64(m.latencies[int(part*float64(len(m.latencies)-1))]) / 1e3
 	}
-	json.NewEncoder(os.Stdout).Encode(map[string]any{
+	each := func(cpu time.Duration) float64 { return float64(cpu) / 1e3 / float64(max(m.messages, 1)) }
+	figures := map[string]any{
 		"phase": phase, "window": window, "messages": m.messages, "failed": m.failed,
 		"seconds": m.took.Seconds(), "per_second": float64(m.messages) / m.took.Seconds(),
 		"p50_us": percentile(0.5), "p99_us": percentile(0.99), "p999_us": percentile(0.999),
-		"max_us": percentile(1), "server_cpu_us": float64(m.serverCPU) / 1e3 / float64(max(m.messages, 1)),
-	})
+		"max_us": percentile(1), "server_cpu_us": each(m.serverCPU),
+	}
+	if m.clientCPU > 0 {
+		figures["client_cpu_us"] = each(m.clientCPU)
+	}
+	json.NewEncoder(os.Stdout).Encode(figures)
 }
 
 func main() {
@@ -200,7 +236,9 @@ func main() {
 	if err != nil {
 		log.Fatalf("%s: %v", *address, err)
 	}
-	sent := measureSends(server, outcomes, 128, max(*warmup, 1), 30*time.Second).messages
+	var unmeasured measured
+	unmeasured.sendAll(server, outcomes, 128, max(*warmup, 1), 30*time.Second)
+	sent := unmeasured.messages
 	if *rate > 0 {
 		measureDelivery(server, outcomes, sent).print("delivery", 0)
 		return
@@ -209,7 +247,7 @@ func main() {
 		if window > widestWindow {
 			log.Fatalf("--windows %d: at most %d", window, widestWindow)
 		}
-		m := measureSends(server, outcomes, window, *count, time.Duration(*seconds)*time.Second)
+		m := measureSends(server, outcomes, window)
 		m.print("send", window)
 		sent += m.messages
 	}
