@@ -22,6 +22,8 @@ class Load(NamedTuple):
     our_flags: list[str]  # for mqbench alone
 
 
+PRODUCERS = 200
+PRODUCTION = f"production.producers{PRODUCERS}"  # the key of that run
 JOINED = ["--auto-batch", "--queues", "4"]
 LOADS = {  # of each set-up
     "single": [
@@ -34,6 +36,7 @@ LOADS = {  # of each set-up
         Load("small_joined.", ["--windows", "4096", "--size", "128", "--no-consume"], JOINED)],
     "synced": [Load("synced.", ["--windows", "64", "--no-consume"], RAW)],
     "replicas": [Load("replicas.", ["--windows", "4096,64,1", "--no-consume"], RAW)],
+    "production": [Load("production.", ["--producers", str(PRODUCERS)], ONE_QUEUE)],
 }
 SETUPS = list(LOADS)
 # A peer has one client, so these loads would repeat others. By their prefixes: for each of their
@@ -77,6 +80,10 @@ ROWS = [
     *by_client(LIBRARY, rate_row("joined.consume", "read 1 KiB"), cpu_row("joined.consume")),
     *by_client(RAW_FRAMES, Row("peak_mib", "memory, peak of the first load", "MiB", 0, False)),
     *rows_of_replicas("three replicas"),
+    *by_client(LIBRARY,
+               *rows_of_sends(PRODUCTION, f"production: three replicas, TLS, a user, {PRODUCERS} "
+                                          "producers and a consumer"),
+               Row(f"{PRODUCTION}.lag_us", "  consumer's lag at the end", "µs", 0, False)),
 ]
 
 
@@ -109,6 +116,8 @@ def pair_comparison(options: Namespace) -> Comparison:
 def our_servers(build: setups.Build, directory: Path, setup: str) -> Cluster:
     if setup == "replicas":
         return setups.OurGroup(directory, build, BEST_KEYS)
+    if setup == "production":
+        return setups.OurGroup(directory, build, BEST_KEYS, signed=True, tls=True)
     flush = "SYNC_FLUSH" if setup == "synced" else "ASYNC_FLUSH"
     return setups.OurBroker(directory, build, {**BEST_KEYS, "flushDiskType": flush})
 
@@ -116,7 +125,9 @@ def our_servers(build: setups.Build, directory: Path, setup: str) -> Cluster:
 def peer_servers(kind: type[peers.Peer], directory: Path, setup: str) -> Cluster | None:
     if setup in ("single", "synced"):
         return kind(directory, setup == "synced")
-    return peers.NatsCluster(directory) if kind is peers.Nats else None
+    if kind is not peers.Nats:
+        return None
+    return peers.NatsCluster(directory) if setup == "replicas" else peers.ProductionNats(directory)
 
 
 def measure_round(products: Mapping[str, Product], chosen: Sequence[str], options: Namespace,

@@ -8,9 +8,10 @@
   tools/bench --beside DIR        ours beside the daemons of another build
   tools/bench --peers             ours beside NATS JetStream and Kafka (tools/bench_peers/install)
   tools/bench --peers --setups replicas --rate 30000    only three replicas; the rate for latencies
+  tools/bench --peers --setups production    three replicas, TLS, a user, 200 producers, a consumer
   tools/bench --security          ours without access control, with it, and with TLS
   tools/bench --pair              two replicas in controller mode beside three with DLedger
-  tools/bench --peers --setups replicas --only ours --rounds 1 --perf FILE    profiles with perf
+  tools/bench --peers --setups production --only ours --rounds 1 --perf FILE    profiles with perf
 
 The load is mqbench of build/release/bin: ASYNC_FLUSH, one producer, bodies of 1 KiB, 128 sends in
 flight, then one at a time, then everything is consumed. Servers are fresh in each round. The table

@@ -8,7 +8,8 @@ import socket
 import subprocess
 import time
 
-from lib import servers
+from benchmarks.setups import USER
+from lib import certificates, servers
 
 HOME = servers.ROOT / "build" / "peers"
 
@@ -22,8 +23,12 @@ UNFAIR = """\
   NATS is connected to its stream's leader, as ours is to the master.
 - Ours indexes each message by its id, and checks each one that it reads from a file. Kafka hands
   its files to the socket unread.
-- The reader of ours is a group that commits offsets. Those of the peers acknowledge nothing. It
-  reads 4 queues, as it has one pull at a time for each; the peers read one stream or partition.
+- The reader of ours is a group that commits offsets. Those of the peers acknowledge nothing,
+  except in production. Ours reads 4 queues, as it has one pull at a time for each; the peers read
+  one stream or partition.
+- In production, ours checks a signature and the user's policies for each request. NATS checks a
+  password once for each connection. Its consumer is durable, has three replicas, is read at its
+  leader, and acknowledges once for 1,024 messages. mqbench has one thread, and Go uses all cores.
 - Each has its own client (C++ for ours, Go for the peers), on the same processors as the server.
   A rate may be the client's limit; the server's CPU is not.
 - Our rows with the client "raw" bypass the client library. The peers' loads always use theirs.
@@ -85,14 +90,14 @@ class Peer:
 class Nats(Peer):
     name = "nats"
     program = HOME / "nats-server"
-    cluster = ""  # its part of the configuration
+    more = ""  # further lines of the configuration
 
     def prepare(self) -> list[str | pathlib.Path]:
         config = self.directory / "nats.conf"
         sync = "sync_interval: always" if self.synced else ""
         config.write_text(f'listen: "{self.address}"\n'
                           f'jetstream {{\nstore_dir: "{self.directory}"\n{sync}\n}}\n'
-                          f"{self.cluster}")
+                          f"{self.more}")
         return [self.program, "-c", config]
 
 
@@ -108,11 +113,16 @@ class NatsCluster(Peer):
         self.address = ",".join(member.address for member in self.members)
 
     def start(self) -> float:
-        routes = ", ".join(f'"nats://127.0.0.1:{member.second_port}"' for member in self.members)
         for member in self.members:
-            member.cluster = (f"server_name: {member.directory.name}\ncluster {{\nname: bench\n"
-                              f'listen: "127.0.0.1:{member.second_port}"\nroutes: [{routes}]\n}}\n')
+            member.more = self.configuration_of(member, "", "")
         return sum(member.start() for member in self.members)
+
+    def configuration_of(self, member: Nats, security: str, login: str) -> str:
+        """The lines `security` apply to clients and routes. `login` is that part of a URL."""
+        routes = ", ".join(f'"nats://{login}127.0.0.1:{each.second_port}"' for each in self.members)
+        return (f"server_name: {member.directory.name}\n{security}"
+                f'cluster {{\nname: bench\nlisten: "127.0.0.1:{member.second_port}"\n'
+                f"routes: [{routes}]\n{security}}}\n")
 
     def pids(self) -> dict[str, int]:
         return {each.directory.name: each.process.pid for each in self.members if each.process}
@@ -123,6 +133,25 @@ class NatsCluster(Peer):
     def stop(self) -> None:
         for member in self.members:
             member.stop()
+
+
+class ProductionNats(NatsCluster):
+    """With TLS and a user, for clients and routes. Its consumers are durable, and acknowledge."""
+
+    def start(self) -> float:
+        self.directory.mkdir(parents=True)
+        self.authority = certificates.Authority(self.directory).certificate
+        security = (f'tls {{\ncert_file: "{self.directory / "server.pem"}"\n'
+                    f'key_file: "{self.directory / "server.key"}"\n'
+                    f'ca_file: "{self.authority}"\ntimeout: 30\n}}\n'
+                    f'authorization {{\nuser: {USER.name}\npassword: "{USER.secret}"\n}}\n')
+        for member in self.members:
+            member.more = self.configuration_of(member, security, f"{USER.name}:{USER.secret}@")
+        return sum(member.start() for member in self.members)
+
+    def load_command(self) -> list[str | pathlib.Path]:
+        return [*super().load_command(), "--authority", self.authority, "--user", USER.name,
+                "--password", USER.secret, "--acknowledge"]
 
 
 class Kafka(Peer):

@@ -1,11 +1,13 @@
 """The set-ups of RocketMQ's servers that tools/bench measures."""
 
 import contextlib
+import json
 import os
+import struct
 import subprocess
 from argparse import Namespace
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from unittest import mock
 
 from benchmarks.loads import Command
@@ -13,7 +15,7 @@ from lib import certificates, closed_cluster, groups, servers
 from lib.closed_cluster import ADMIN
 
 USER = closed_cluster.User("bench", "secret-of-the-load")
-OTHER_POLICIES = 9  # The user has these besides the one that allows its sends.
+OTHER_POLICIES = 8  # The user has these besides the two for its topics and consumer groups.
 
 # The limits of a pull are Apache's keys, whose defaults are 32 messages and 256 KiB.
 BEST_KEYS = {"waitTimeMillsInSendQueue": 5000, "maxTransferCountOnMessageInMemory": 1024,
@@ -69,11 +71,20 @@ class Ours:
     def stop(self) -> None:
         self.running.close()
 
+    def ask(self, broker: str, code: int) -> dict[str, Any]:
+        """The body of the response to an operator's request; empty if there is none."""
+        try:
+            user = ADMIN if self.signed else closed_cluster.STRANGER
+            return dict(json.loads(closed_cluster.ask(user, broker, code)[1]))
+        except (OSError, struct.error, ValueError):
+            return {}
+
     def create_user(self) -> None:
-        topics = ["Topic:bench-*", *(f"Topic:other-{i}" for i in range(OTHER_POLICIES))]
+        resources = ["Topic:bench-*", "Group:bench-*",
+                     *(f"Topic:other-{i}" for i in range(OTHER_POLICIES))]
         self.mqadmin("createUser", "-u", USER.name, "-p", USER.secret)
-        self.mqadmin("createAcl", "-s", f"User:{USER.name}", "-r", ",".join(topics), "-a", "Pub",
-                     "-d", "Allow")
+        self.mqadmin("createAcl", "-s", f"User:{USER.name}", "-r", ",".join(resources),
+                     "-a", "Pub,Sub", "-d", "Allow")
 
     def mqadmin(self, *arguments: str) -> None:
         done = subprocess.run([self.build.tools / "mqadmin", *arguments, "-b", self.master],
@@ -107,8 +118,15 @@ class OurGroup(Ours):
 
     def start_brokers(self) -> groups.Member:
         """Returns the master."""
-        self.group.start_dledger(self.keys)
-        return self.group.master(replicas=2)
+        members = self.group.start_dledger(self.keys)
+        return groups.wait_for("a leader", lambda: next(filter(self.leads, members), None))
+
+    def leads(self, member: groups.Member) -> bool:
+        """Unlike Member.leads, it signs its request."""
+        member.expect_running()
+        status = self.ask(member.address, groups.GET_BROKER_HA_STATUS)
+        return (bool(status.get("master")) and status["inSyncSlaveNums"] == 2
+                and self.group.routes_to(member))
 
     def pids(self) -> dict[str, int]:
         started = {each.name: each.process.pid

@@ -33,9 +33,7 @@ func (p *kafkaPeer) send(body []byte) {
 }
 
 // Without a group: no offsets are committed.
-func (p *kafkaPeer) consume(got func([]byte) bool) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
+func (p *kafkaPeer) consume(ctx context.Context, got func([]byte) bool) error {
 	p.client.AddConsumeTopics(p.topic)
 	for {
 		fetches := p.client.PollFetches(ctx)

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
@@ -27,7 +28,7 @@ type peer interface {
 	// send returns at once. The outcome of each message arrives on the channel of the peer's maker.
 	send(body []byte)
 	// consume reads from the topic's beginning, and calls got for each body until it returns false.
-	consume(got func(body []byte) bool) error
+	consume(ctx context.Context, got func(body []byte) bool) error
 }
 
 type outcome struct {
@@ -39,24 +40,30 @@ type outcome struct {
 const widestWindow = 1 << 16
 
 var (
-	kind     = flag.String("peer", "", "nats or kafka")
-	address  = flag.String("address", "", "host:port")
-	windows  = flag.String("windows", "128,1", "sends in flight; a load for each")
-	count    = flag.Int("count", 200000, "messages of a load")
-	seconds  = flag.Int("seconds", 10, "a load ends after this time at the latest")
-	size     = flag.Int("size", 1024, "bytes of a body")
-	warmup   = flag.Int("warmup", 20000, "messages before the first load, not measured")
-	pids     = flag.String("server-pids", "", "whose processor time is counted, separated by ','")
-	rate     = flag.Int("rate", 0, "instead: so many messages a second, and their time to a consumer")
-	replicas = flag.Int("replicas", 1, "of a stream of NATS; --address then names all servers")
-	sendOnly = flag.Bool("no-consume", false, "only send")
-	pauses   = flag.Bool("pause", false, "print begin and end around each run, and wait for a line after both")
+	kind        = flag.String("peer", "", "nats or kafka")
+	address     = flag.String("address", "", "host:port")
+	windows     = flag.String("windows", "128,1", "sends in flight; a load for each")
+	count       = flag.Int("count", 200000, "messages of a load")
+	seconds     = flag.Int("seconds", 10, "a load ends after this time at the latest")
+	size        = flag.Int("size", 1024, "bytes of a body")
+	warmup      = flag.Int("warmup", 20000, "messages before the first load, not measured")
+	pids        = flag.String("server-pids", "", "whose processor time is counted, separated by ','")
+	rate        = flag.Int("rate", 0, "instead: so many messages a second, and their time to a consumer")
+	replicas    = flag.Int("replicas", 1, "of a stream of NATS; --address then names all servers")
+	sendOnly    = flag.Bool("no-consume", false, "only send")
+	producers   = flag.Int("producers", 0, "instead: so many connections to NATS with one send in flight each, and a consumer")
+	acknowledge = flag.Bool("acknowledge", false, "a consumer of NATS is durable, and acknowledges")
+	user        = flag.String("user", "", "of NATS")
+	password    = flag.String("password", "", "of that user")
+	authority   = flag.String("authority", "", "use TLS with NATS, and trust the certificate in this file")
+	pauses      = flag.Bool("pause", false, "print begin and end around each run, and wait for a line after both")
 )
 
 type measured struct {
 	messages, failed           int
 	took, serverCPU, clientCPU time.Duration
 	latencies                  []time.Duration
+	consumerLag                time.Duration // from the last response to a send until the consumer had all
 }
 
 // pause lets a script start a profiler or read counters, as mqbench does.
@@ -139,7 +146,9 @@ func measureConsuming(from peer, count int) measured {
 	var first time.Time
 	servers := numbers(*pids)
 	pause("begin")
-	err := from.consume(func([]byte) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	err := from.consume(ctx, func([]byte) bool {
 		if m.messages == 0 {
 			cpu, first = cpuOf(servers), time.Now()
 		}
@@ -160,8 +169,10 @@ func measureDelivery(via peer, outcomes <-chan outcome, earlier int) measured {
 	m := measured{messages: *rate * *seconds}
 	origin := time.Now()
 	caughtUp, ended := make(chan struct{}), make(chan error)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
 	go func() {
-		ended <- via.consume(func(body []byte) bool {
+		ended <- via.consume(ctx, func(body []byte) bool {
 			if earlier--; earlier == 0 {
 				close(caughtUp)
 			} else if earlier < 0 {
@@ -217,6 +228,9 @@ func (m measured) print(phase string, window int) {
 	if m.clientCPU > 0 {
 		figures["client_cpu_us"] = each(m.clientCPU)
 	}
+	if m.consumerLag > 0 {
+		figures["lag_us"] = m.consumerLag.Microseconds()
+	}
 	json.NewEncoder(os.Stdout).Encode(figures)
 }
 
@@ -239,6 +253,14 @@ func main() {
 	var unmeasured measured
 	unmeasured.sendAll(server, outcomes, 128, max(*warmup, 1), 30*time.Second)
 	sent := unmeasured.messages
+	if *producers > 0 {
+		stream, isNats := server.(*natsPeer)
+		if !isNats {
+			log.Fatal("--producers: only with --peer nats")
+		}
+		measureProducers(stream, sent).print("producers", *producers)
+		return
+	}
 	if *rate > 0 {
 		measureDelivery(server, outcomes, sent).print("delivery", 0)
 		return
