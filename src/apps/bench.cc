@@ -160,12 +160,15 @@ Result<Measured> MeasureConsuming(Context& ctx, client::ClientInstance& client, 
   Measured measured;
   Tick first;
   nanoseconds cpu{0};
+  nanoseconds own_cpu{0};
+  const std::vector<int64_t> self = {::getpid()};
   runtime::Condition done;
   const auto listener = [&](Context& own, std::span<const client::MessagePtr> messages,
                             client::ConsumeContext&) {
     if (measured.messages == 0) {
       first = own.Now();
       cpu = ProcessorTime(load.server_pids);
+      own_cpu = ProcessorTime(self);
     }
     measured.messages += static_cast<int64_t>(messages.size());
     if (measured.messages >= load.count) done.NotifyAll();
@@ -180,6 +183,7 @@ Result<Measured> MeasureConsuming(Context& ctx, client::ClientInstance& client, 
   while (outcome.has_value() && measured.messages < load.count) outcome = done.Wait(limited);
   measured.time = ctx.Now() - first;
   measured.server_cpu = ProcessorTime(load.server_pids) - cpu;
+  measured.client_cpu = ProcessorTime(self) - own_cpu;
   Pause(ctx, load, "end");
   consumer->Close(ctx);
   if (!outcome.has_value()) {

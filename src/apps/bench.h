@@ -36,7 +36,7 @@ struct Measured {
   std::optional<Error> first_failure;
   nanoseconds time{0};
   nanoseconds server_cpu{0};
-  std::optional<nanoseconds> client_cpu;  // of this process, while it sends
+  std::optional<nanoseconds> client_cpu;  // of this process
   // From the last response to a send until the consumer had every message.
   std::optional<nanoseconds> consumer_lag;
   std::vector<int64_t> latencies_ns;  // in order of size; of acknowledged sends

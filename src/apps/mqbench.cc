@@ -167,7 +167,7 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
   load.pause = flags.Has("pause");
   const auto consume = [&](int64_t messages) -> Result<void> {
     load.count = messages;
-    load.at_most = kConsumeTime;
+    load.at_most = std::max(kConsumeTime, rmq::seconds(time));
     RMQ_TRY(const Measured consumed, MeasureConsuming(ctx, client, load));
     Print("consume", 0, consumed, json);
     return {};
