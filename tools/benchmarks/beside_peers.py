@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from benchmarks import loads, peers, setups
+from benchmarks import backlog, loads, peers, setups
 from benchmarks.loads import ONE_QUEUE, RAW, Cluster
 from benchmarks.setups import BEST_KEYS
 from benchmarks.table import (BATCHING, LIBRARY, RAW_FRAMES, Column, Comparison, Round, Row,
@@ -38,7 +38,9 @@ LOADS = {  # of each set-up
     "replicas": [Load("replicas.", ["--windows", "4096,64,1", "--no-consume"], RAW)],
     "production": [Load("production.", ["--producers", str(PRODUCERS)], ONE_QUEUE)],
 }
-SETUPS = list(LOADS)
+# The set-ups with a cold backlog, each with the one whose servers it uses.
+BACKLOGS = {"backlog": "single", "production-backlog": "production"}
+SETUPS = [*LOADS, *BACKLOGS]
 # A peer has one client, so these loads would repeat others. By their prefixes: for each of their
 # runs, the one that stands for it.
 REPEATED_BY_PEERS = {
@@ -84,6 +86,8 @@ ROWS = [
                *rows_of_sends(PRODUCTION, f"production: three replicas, TLS, a user, {PRODUCERS} "
                                           "producers and a consumer"),
                Row(f"{PRODUCTION}.lag_us", "  consumer's lag at the end", "µs", 0, False)),
+    *backlog.rows("backlog.", "one broker"),
+    *backlog.rows("production-backlog.", "production"),
 ]
 
 
@@ -134,8 +138,11 @@ def measure_round(products: Mapping[str, Product], chosen: Sequence[str], option
                   directory: Path, columns: Round) -> None:
     for setup in chosen:
         for name, make in products.items():
-            if cluster := make(directory, setup):
+            cluster = make(directory, BACKLOGS.get(setup, setup))
+            if cluster and setup in LOADS:
                 measure_loads(cluster, LOADS[setup], options, columns[name])
+            elif isinstance(cluster, setups.Ours | peers.Nats | peers.NatsCluster):
+                backlog.measure(cluster, options, columns[name], f"{setup}.")
         if setup in LATENCIES:
             measure_latencies(products, setup, options, directory, columns)
 

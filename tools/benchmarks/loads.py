@@ -10,8 +10,9 @@ import json
 import os
 import shutil
 import subprocess
+import time
 from argparse import Namespace
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -21,6 +22,7 @@ from lib import servers
 
 Command = Sequence[str | Path]
 Result = dict[str, Any]  # of one run
+Meanwhile = Callable[[subprocess.Popen[str]], None]  # is called with the load once it has begun
 
 # With these flags mqbench is as fast as it can be.
 BEST_FLAGS = ["--async", "--pull-batch", "1024"]
@@ -59,8 +61,8 @@ def run_load(cluster: Cluster, options: Namespace, flags: Sequence[str], column:
         add_result(column, prefix + name_of(result), result)
 
 
-def results_of(cluster: Cluster, options: Namespace, command: Command,
-               column: Column) -> list[Result]:
+def results_of(cluster: Cluster, options: Namespace, command: Command, column: Column, *,
+               profiled: bool = True, meanwhile: Meanwhile | None = None) -> list[Result]:
     """Returns the runs that are complete, and notes the others as failures of the column.
 
     A flag of `command` takes the place of the same one of `options`.
@@ -74,7 +76,8 @@ def results_of(cluster: Cluster, options: Namespace, command: Command,
     with subprocess.Popen([*command, *added], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           text=True) as process:
         try:
-            results = list(follow(process, options.profiler))
+            results = list(follow(process, cluster, options.profiler if profiled else None,
+                                  meanwhile))
         except BaseException:
             process.kill()
             raise
@@ -85,19 +88,35 @@ def results_of(cluster: Cluster, options: Namespace, command: Command,
     return [result for result in results if is_complete(result, column)]
 
 
-def follow(process: subprocess.Popen[str], profiler: Profiler | None) -> Iterator[Result]:
+def follow(process: subprocess.Popen[str], cluster: Cluster, profiler: Profiler | None,
+           meanwhile: Meanwhile | None) -> Iterator[Result]:
     """Yields what the load prints of each run, with what was observed between its pauses."""
     assert process.stdout
     observed: Result = {}
     for line in process.stdout:
         if line == "begin\n":
             with profiler.recording() if profiler else contextlib.nullcontext() as profile:
+                before, began = counters_of(cluster), time.monotonic()
                 resume(process)
+                if meanwhile:
+                    meanwhile(process)
                 process.stdout.readline()  # It is "end", unless the load has failed and ended.
-            observed = {"profile": profile}
+                ended, after = time.monotonic(), counters_of(cluster)
+            observed = {"profile": profile, "began": began, "ended": ended,
+                        **{name: after[name] - before[name] for name in before}}
             resume(process)
         else:
             yield json.loads(line) | observed
+
+
+def counters_of(cluster: Cluster) -> dict[str, int]:
+    def disk_read_bytes(pid: int) -> int:
+        return int(Path(f"/proc/{pid}/io").read_text().partition("\nread_bytes:")[2].split()[0])
+    pids = cluster.pids()
+    try:
+        return {"disk_read_bytes": sum(map(disk_read_bytes, pids.values()))}
+    except OSError as error:
+        raise servers.Trouble(f"a server has ended during a load: {error}") from error
 
 
 def resume(process: subprocess.Popen[str]) -> None:

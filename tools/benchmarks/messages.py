@@ -9,6 +9,7 @@
   tools/bench --peers             ours beside NATS JetStream and Kafka (tools/bench_peers/install)
   tools/bench --peers --setups replicas --rate 30000    only three replicas; the rate for latencies
   tools/bench --peers --setups production    three replicas, TLS, a user, 200 producers, a consumer
+  tools/bench --peers --setups backlog production-backlog    a read from the disk, beside sends
   tools/bench --security          ours without access control, with it, and with TLS
   tools/bench --pair              two replicas in controller mode beside three with DLedger
   tools/bench --peers --setups production --only ours --rounds 1 --perf FILE    profiles with perf
@@ -29,7 +30,7 @@ import pathlib
 import shlex
 import tempfile
 
-from benchmarks import beside_apache, beside_peers, profiler, security, table
+from benchmarks import backlog, beside_apache, beside_peers, profiler, security, table
 from lib import servers
 
 
@@ -50,7 +51,12 @@ def parse_options():
     kind.add_argument("--groups")
     parser.add_argument("--setups", nargs="+", choices=beside_peers.SETUPS)
     parser.add_argument("--rate", type=int,
-                        help="messages per second in latency runs (default: half of the slowest)")
+                        help="messages per second in latency runs (default: half of the slowest), "
+                             f"and beside a backlog (default: {backlog.DEFAULT_RATE})")
+    parser.add_argument("--backlog-mb", type=int, default=2000,
+                        help="megabytes of bodies in a backlog (default: 2000)")
+    parser.add_argument("--backlog-queues", type=int, default=4,
+                        help="queues of our backlog's topic (default: 4)")
     parser.add_argument("--beside", type=pathlib.Path)
     parser.add_argument("--bin", type=pathlib.Path,
                         default=servers.ROOT / "build" / "release" / "bin")

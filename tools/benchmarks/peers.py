@@ -29,6 +29,8 @@ UNFAIR = """\
 - In production, ours checks a signature and the user's policies for each request. NATS checks a
   password once for each connection. Its consumer is durable, has three replicas, is read at its
   leader, and acknowledges once for 1,024 messages. mqbench has one thread, and Go uses all cores.
+- A backlog of ours is spread over --backlog-queues queues, and that of NATS is one stream. The
+  servers' CPU for its read includes that for the sends meanwhile.
 - Each has its own client (C++ for ours, Go for the peers), on the same processors as the server.
   A rate may be the client's limit; the server's CPU is not.
 - Our rows with the client "raw" bypass the client library. The peers' loads always use theirs.
@@ -91,6 +93,7 @@ class Nats(Peer):
     name = "nats"
     program = HOME / "nats-server"
     more = ""  # further lines of the configuration
+    cache_seconds = 12  # It keeps a block of its log in its own memory for 10 s after the last use.
 
     def prepare(self) -> list[str | pathlib.Path]:
         config = self.directory / "nats.conf"
@@ -100,12 +103,19 @@ class Nats(Peer):
                           f"{self.more}")
         return [self.program, "-c", config]
 
+    def log_files(self) -> tuple[list[pathlib.Path], int]:
+        """The files with the messages of its only stream, and their size."""
+        files = sorted(self.directory.glob("jetstream/$G/streams/*/msgs/*.blk"),
+                       key=lambda file: int(file.stem))
+        return files, sum(file.stat().st_size for file in files)
+
 
 class NatsCluster(Peer):
     """Three servers, each with a replica of the stream."""
 
     name = Nats.name
     program = Nats.program
+    cache_seconds = Nats.cache_seconds
 
     def __init__(self, directory: pathlib.Path, synced: bool = False) -> None:
         super().__init__(directory, synced)
@@ -129,6 +139,10 @@ class NatsCluster(Peer):
 
     def load_command(self) -> list[str | pathlib.Path]:
         return [*super().load_command(), "--replicas", str(len(self.members))]
+
+    def log_files(self) -> tuple[list[pathlib.Path], int]:
+        """Of one replica."""
+        return self.members[0].log_files()
 
     def stop(self) -> None:
         for member in self.members:

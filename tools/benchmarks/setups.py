@@ -17,9 +17,12 @@ from lib.closed_cluster import ADMIN
 USER = closed_cluster.User("bench", "secret-of-the-load")
 OTHER_POLICIES = 8  # The user has these besides the two for its topics and consumer groups.
 
-# The limits of a pull are Apache's keys, whose defaults are 32 messages and 256 KiB.
-BEST_KEYS = {"waitTimeMillsInSendQueue": 5000, "maxTransferCountOnMessageInMemory": 1024,
-             "maxTransferBytesOnMessageInMemory": 1 << 20}
+# The limits of a pull are Apache's keys, whose defaults are at most 32 messages and 256 KiB. The
+# broker chooses between InMemory and InDisk by the distance from the log's end.
+BEST_KEYS = {"waitTimeMillsInSendQueue": 5000,
+             "maxTransferCountOnMessageInMemory": 1024, "maxTransferCountOnMessageInDisk": 1024,
+             "maxTransferBytesOnMessageInMemory": 1 << 20,
+             "maxTransferBytesOnMessageInDisk": 1 << 20}
 
 
 class Build(NamedTuple):
@@ -42,6 +45,8 @@ class Ours:
 
     address = ""  # of the NameServer
     master = ""  # the address of the broker that takes the sends
+    store = Path()  # of that broker
+    cache_seconds = 0  # see Nats
 
     def __init__(self, directory: Path, build: Build, keys: groups.Keys, *, signed: bool = False,
                  tls: bool = False) -> None:
@@ -70,6 +75,14 @@ class Ours:
 
     def stop(self) -> None:
         self.running.close()
+
+    def log_files(self) -> tuple[list[Path], int]:
+        """The files of the master's CommitLog, and how many of their bytes are written."""
+        facts = self.ask(self.master, groups.GET_BROKER_RUNTIME_INFO)
+        if not facts:
+            raise servers.Trouble(f"{self.master} does not report its status")
+        return (sorted((self.store / "commitlog").glob("[0-9]*")),
+                int(facts["table"]["commitLogMaxOffset"]))
 
     def ask(self, broker: str, code: int) -> dict[str, Any]:
         """The body of the response to an operator's request; empty if there is none."""
@@ -100,6 +113,7 @@ class OurBroker(Ours):
     def start_servers(self) -> None:
         self.servers = servers.OurServers(self.directory, self.build.servers, self.keys)
         self.address, self.master = self.servers.address, f"127.0.0.1:{self.servers.broker_port}"
+        self.store = self.directory / "store"
         self.running.callback(self.servers.stop)
         self.ready_seconds: float = self.servers.start()
 
@@ -114,7 +128,8 @@ class OurGroup(Ours):
         self.group = groups.new_group(self.directory, self.build.servers)
         self.address = self.group.address
         self.running.enter_context(self.group)
-        self.master = self.start_brokers().address
+        master = self.start_brokers()
+        self.master, self.store = master.address, master.store
 
     def start_brokers(self) -> groups.Member:
         """Returns the master."""

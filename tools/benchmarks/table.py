@@ -34,7 +34,7 @@ class Column:
         """Stores each figure under the key LOAD.NAME, and prints the main ones."""
         self.figures |= {f"{load}.{name}": value for name, value in figures.items()}
         shown = (f"{name} {value:.{2 if value < 100 else 0}f}" for name, value in figures.items()
-                 if value and name.endswith(("per_second", "cpu_us", "p99_us")))
+                 if value and name.endswith(("per_second", "cpu_us", "p99_us", "p999_us")))
         print(f"{self.name} {load}: {', '.join(shown)}", flush=True)
 
     def fail(self, reason: str) -> None:

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -51,6 +50,9 @@ var (
 	rate        = flag.Int("rate", 0, "instead: so many messages a second, and their time to a consumer")
 	replicas    = flag.Int("replicas", 1, "of a stream of NATS; --address then names all servers")
 	sendOnly    = flag.Bool("no-consume", false, "only send")
+	readOnly    = flag.Bool("only-consume", false, "only consume --count messages that are in --topic")
+	topic       = flag.String("topic", fmt.Sprint("bench", time.Now().UnixMilli()), "the topic to use")
+	eachLatency = flag.Bool("each-latency", false, "with --rate: also print the latency of each send")
 	producers   = flag.Int("producers", 0, "instead: so many connections to NATS with one send in flight each, and a consumer")
 	acknowledge = flag.Bool("acknowledge", false, "a consumer of NATS is durable, and acknowledges")
 	user        = flag.String("user", "", "of NATS")
@@ -63,7 +65,8 @@ type measured struct {
 	messages, failed           int
 	took, serverCPU, clientCPU time.Duration
 	latencies                  []time.Duration
-	consumerLag                time.Duration // from the last response to a send until the consumer had all
+	sendLatencies              []time.Duration // at a fixed rate, in the order of the sends
+	consumerLag                time.Duration   // from the last response to a send until the consumer had all
 }
 
 // pause lets a script start a profiler or read counters, as mqbench does.
@@ -142,15 +145,15 @@ func measureSends(to peer, outcomes <-chan outcome, window int) measured {
 // The clock runs from the first message to the last.
 func measureConsuming(from peer, count int) measured {
 	var m measured
-	var cpu time.Duration
+	var cpu, ownCPU time.Duration
 	var first time.Time
-	servers := numbers(*pids)
+	servers, self := numbers(*pids), []int{os.Getpid()}
 	pause("begin")
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), max(patience, time.Duration(*seconds)*time.Second))
 	defer cancel()
 	err := from.consume(ctx, func([]byte) bool {
 		if m.messages == 0 {
-			cpu, first = cpuOf(servers), time.Now()
+			cpu, ownCPU, first = cpuOf(servers), cpuOf(self), time.Now()
 		}
 		m.messages++
 		return m.messages < count
@@ -158,55 +161,8 @@ func measureConsuming(from peer, count int) measured {
 	if err != nil {
 		log.Fatalf("%d of %d messages were delivered: %v", m.messages, count, err)
 	}
-	m.took, m.serverCPU = time.Since(first), cpuOf(servers)-cpu
+	m.took, m.serverCPU, m.clientCPU = time.Since(first), cpuOf(servers)-cpu, cpuOf(self)-ownCPU
 	pause("end")
-	return m
-}
-
-// Sends what is due once a millisecond, after a consumer has read the `earlier` messages. A body
-// begins with the time of its send.
-func measureDelivery(via peer, outcomes <-chan outcome, earlier int) measured {
-	m := measured{messages: *rate * *seconds}
-	origin := time.Now()
-	caughtUp, ended := make(chan struct{}), make(chan error)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	go func() {
-		ended <- via.consume(ctx, func(body []byte) bool {
-			if earlier--; earlier == 0 {
-				close(caughtUp)
-			} else if earlier < 0 {
-				sentAt := time.Duration(binary.BigEndian.Uint64(body))
-				m.latencies = append(m.latencies, time.Since(origin)-sentAt)
-			}
-			return len(m.latencies) < m.messages
-		})
-	}()
-	go func() {
-		for next := range outcomes {
-			if next.err != nil {
-				log.Fatal("a send has failed: ", next.err)
-			}
-		}
-	}()
-	select {
-	case <-caughtUp:
-	case err := <-ended:
-		log.Fatal("the consumer does not begin: ", err)
-	}
-	m.during(func() {
-		begin := time.Now()
-		for begun := 0; begun < m.messages; time.Sleep(time.Millisecond) {
-			for due := int(time.Since(begin).Seconds() * float64(*rate)); begun < min(due, m.messages); begun++ {
-				body := make([]byte, max(*size, 8))
-				binary.BigEndian.PutUint64(body, uint64(time.Since(origin)))
-				via.send(body)
-			}
-		}
-		if err := <-ended; err != nil {
-			log.Fatal("not all messages were delivered: ", err)
-		}
-	})
 	return m
 }
 
@@ -224,12 +180,13 @@ func (m measured) print(phase string, window int) {
 		"seconds": m.took.Seconds(), "per_second": float64(m.messages) / m.took.Seconds(),
 		"p50_us": percentile(0.5), "p99_us": percentile(0.99), "p999_us": percentile(0.999),
 		"max_us": percentile(1), "server_cpu_us": each(m.serverCPU),
-	}
-	if m.clientCPU > 0 {
-		figures["client_cpu_us"] = each(m.clientCPU)
+		"client_cpu_us": each(m.clientCPU),
 	}
 	if m.consumerLag > 0 {
 		figures["lag_us"] = m.consumerLag.Microseconds()
+	}
+	if *eachLatency {
+		figures["send_latencies_ns"] = m.sendLatencies
 	}
 	json.NewEncoder(os.Stdout).Encode(figures)
 }
@@ -246,9 +203,13 @@ func main() {
 		log.Fatalf("--peer %q: nats or kafka is wanted", *kind)
 	}
 	outcomes := make(chan outcome, widestWindow)
-	server, err := connect(*address, fmt.Sprint("bench", time.Now().UnixMilli()), outcomes)
+	server, err := connect(*address, *topic, outcomes)
 	if err != nil {
 		log.Fatalf("%s: %v", *address, err)
+	}
+	if *readOnly {
+		measureConsuming(server, *count).print("consume", 0)
+		return
 	}
 	var unmeasured measured
 	unmeasured.sendAll(server, outcomes, 128, max(*warmup, 1), 30*time.Second)

@@ -57,22 +57,15 @@ func measureProducers(server *natsPeer, earlier int) measured {
 			return true
 		}))
 	}()
-	awaitConsumer := func(sent int) {
-		for begin := time.Now(); delivered.Load() < int64(sent); time.Sleep(100 * time.Microsecond) {
-			if time.Since(begin) > patience {
-				log.Fatalf("%d of %d messages were delivered", delivered.Load(), sent)
-			}
-		}
-	}
 	earlier += len(sendWithEach(all, limitTo(max(*warmup, len(all)), patience)))
-	awaitConsumer(earlier)
+	awaitCount(&delivered, earlier, "delivered")
 
 	var m measured
 	m.during(func() {
 		m.latencies = sendWithEach(all, limitTo(*count, time.Duration(*seconds)*time.Second))
 		m.messages = len(m.latencies)
 		lastResponse := time.Now()
-		awaitConsumer(earlier + m.messages)
+		awaitCount(&delivered, earlier+m.messages, "delivered")
 		m.consumerLag = time.Since(lastResponse)
 	})
 	return m
