@@ -114,9 +114,13 @@ def counters_of(cluster: Cluster) -> dict[str, int]:
         return int(Path(f"/proc/{pid}/io").read_text().partition("\nread_bytes:")[2].split()[0])
     pids = cluster.pids()
     try:
-        return {"disk_read_bytes": sum(map(disk_read_bytes, pids.values()))}
+        counters = {"disk_read_bytes": sum(map(disk_read_bytes, pids.values()))}
+        if broker := pids.get("broker"):
+            statistics = Path(f"/proc/{broker}/task/{broker}/schedstat").read_text()
+            counters["main_thread_ns"] = int(statistics.split()[0])
     except OSError as error:
         raise servers.Trouble(f"a server has ended during a load: {error}") from error
+    return counters
 
 
 def resume(process: subprocess.Popen[str]) -> None:

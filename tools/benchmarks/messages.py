@@ -11,6 +11,7 @@
   tools/bench --peers --setups production    three replicas, TLS, a user, 200 producers, a consumer
   tools/bench --peers --setups backlog production-backlog    a read from the disk, beside sends
   tools/bench --security          ours without access control, with it, and with TLS
+  tools/bench --security --setups executor    what a signature costs the broker's main thread
   tools/bench --pair              two replicas in controller mode beside three with DLedger
   tools/bench --peers --setups production --only ours --rounds 1 --perf FILE    profiles with perf
 
@@ -49,7 +50,9 @@ def parse_options():
     kind.add_argument("--pair", action="store_true")
     kind.add_argument("--deferred", action="store_true")
     kind.add_argument("--groups")
-    parser.add_argument("--setups", nargs="+", choices=beside_peers.SETUPS)
+    parser.add_argument("--setups", nargs="+", choices=[*beside_peers.SETUPS, *security.SETUPS],
+                        metavar="SETUP", help=f"of --peers: {' '.join(beside_peers.SETUPS)}; "
+                                              f"of --security: {' '.join(security.SETUPS)}")
     parser.add_argument("--rate", type=int,
                         help="messages per second in latency runs (default: half of the slowest), "
                              f"and beside a backlog (default: {backlog.DEFAULT_RATE})")
@@ -65,6 +68,9 @@ def parse_options():
     parser.add_argument("--perf-flags", type=shlex.split, default=[], metavar="FLAGS",
                         help="further flags of perf record, as in --perf-flags=-g")
     options = parser.parse_args()
+    known = beside_peers.SETUPS if options.peers else security.SETUPS if options.security else ()
+    if unknown := [setup for setup in options.setups or () if setup not in known]:
+        parser.error(f"this comparison has no set-up {unknown[0]}")
     if options.only and (options.security or options.pair):
         parser.error("--only does not go with --security or --pair")
     if options.only not in (None, "ours", *(("nats", "kafka") if options.peers else ("java",))):
