@@ -181,6 +181,17 @@ SITES_TEST(AnOldMasterStepsDownWhenANameServerListsALaterGeneration, 1) {
   EXPECT_EQ(s.Send(old_master, "late"), ResponseCode::kServiceNotAvailable);
 }
 
+// SITE-18, seed 9110552. The members of the other site are about to vote, so they are not far.
+SITES_TEST(AnOldMasterStepsDownAfterATakeoverInTheMiddleOfASwitch, 1) {
+  const int old_master = s.Begin();
+  s.Part();
+  s.Mqadmin("switchSite -c sim -z west -w 0");
+  s.SleepFor(seconds(5));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  s.SleepFor(seconds(7));
+  EXPECT_EQ(s.Send(old_master, "late"), ResponseCode::kServiceNotAvailable);
+}
+
 // SITE-22. Without TLS and a secret, a connection takes half as many round trips.
 SITES_TEST(ASwitchSucceedsOverARoundTripOf450Milliseconds, 1) {
   s.Begin();

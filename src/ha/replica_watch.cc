@@ -46,8 +46,11 @@ void ReplicaWatch::Run(Context& ctx) {
     for (const RosterEntry& member : mode_.ExpectedReplicas()) {
       if (node_.leads && IsFar(node_, member)) MeasureLag(ctx, member);
     }
-    const auto is_far = [&](const Missing& missing) { return IsFar(node_, missing.member); };
-    if (ctx.Now() >= next_takeover_check && std::ranges::any_of(FindMissing(ctx.Now()), is_far)) {
+    const auto is_elsewhere = [&](const Missing& missing) {
+      return !node_.options.zone.empty() && missing.member.site != node_.options.zone;
+    };
+    if (ctx.Now() >= next_takeover_check &&
+        std::ranges::any_of(FindMissing(ctx.Now()), is_elsewhere)) {
       next_takeover_check = ctx.Now() + kTakeoverCheckInterval;
       LookForTakeover(ctx, node_);
     }
