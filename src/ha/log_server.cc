@@ -19,6 +19,9 @@ namespace rmq::ha {
 namespace {
 
 constexpr size_t kMaxConnections = 256;
+// HA-39. A spare replica gets bytes at most so often, unless a large reply is waiting.
+constexpr milliseconds kSpareReplyInterval{1};
+constexpr int64_t kLargeReplyBytes = kMaxFetchBytes / 4;
 
 }  // namespace
 
@@ -226,6 +229,7 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
                                          .is_registered = request.registered,
                                          .notes = connection.notes,
                                          .heard = now});
+  connection.is_spare = node_.replicas.IsSpare(request.member);
 }
 
 Result<void> LogServer::Describe(Reply& reply) const {
@@ -302,6 +306,19 @@ Result<void> LogServer::CheckSameLog(const Request& request) const {
   return Fail(ErrorCode::kUnavailable, "its role has changed");
 }
 
+// Each reply wakes a replica, and its acknowledgement wakes this broker. So a replica for which no
+// commit waits gets fewer and larger replies.
+void LogServer::AwaitBytes(Context& ctx, const Connection& connection, CommitLogOffset from) {
+  Context held = ctx.WithTimeout(kMaxFetchWait);
+  const Tick due = connection.last_bytes_sent + kSpareReplyInterval;
+  if (connection.is_spare && ctx.Now() < due && node_.log.offered() - from < kLargeReplyBytes) {
+    RMQ_REACHED("ha: bytes gather for a replica that no commit waits for");
+    static_cast<void>(held.SleepUntil(due));
+    if (!node_.leads) return;
+  }
+  static_cast<void>(node_.log.WaitBeyond(held, from));
+}
+
 Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Request& request,
                               Reply& reply) {
   reply.new_epoch = mode_.HasNewEpoch(request);
@@ -309,10 +326,7 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
   RMQ_TRY(CheckSameLog(request));
   store::ReplicatedLog& log = node_.log;
   const CommitLogOffset from{std::max(request.from, connection.sent_until)};
-  if (request.from_replica) {
-    Context held = ctx.WithTimeout(kMaxFetchWait);
-    static_cast<void>(log.WaitBeyond(held, from));
-  }
+  if (request.from_replica) AwaitBytes(ctx, connection, from);
   RMQ_TRY(const int64_t max_bytes, connection.throttle.Admit(ctx, kMaxFetchBytes));
   const uint64_t truncation_count = node_.truncation_count;
   store::ReplicatedLog::Deletions deletions = log.DeletionsAt(from);
@@ -324,6 +338,7 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
     }
     RMQ_TRY(reply.body, read);
     connection.throttle.Sent(ctx.Now(), reply.body.size());
+    connection.last_bytes_sent = ctx.Now();
   }
   if (mode_.HasNewEpoch(request)) {
     reply = {.new_epoch = true};

@@ -57,6 +57,8 @@ class LogServer {
     std::optional<RosterEntry> member;     // as it has introduced itself
     std::shared_ptr<const MemberNotes> notes;
     bool in_roster = false;
+    bool is_spare = false;  // at its last acknowledgement (HA-39)
+    Tick last_bytes_sent;
     Roster roster_sent;
   };
 
@@ -74,6 +76,7 @@ class LogServer {
   Result<void> Answer(Context& ctx, Connection& connection, const Request& request, Reply& reply);
   Result<void> CheckSameLog(const Request& request) const;
   Result<Bytes> TakeSnapshot(Context& ctx, const Request& request);
+  void AwaitBytes(Context& ctx, const Connection& connection, CommitLogOffset from);
   Result<void> Fetch(Context& ctx, Connection& connection, const Request& request, Reply& reply);
 
   Node& node_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 #include <vector>
 
 #include "base/assert.h"
@@ -118,6 +119,18 @@ size_t Replicas::Needed() const {
 
 size_t Replicas::FewestNeeded() const {
   return rule_->FewestNeeded(*this);
+}
+
+bool Replicas::IsSpare(const std::string& name) const {
+  const auto own = replicas_.find(name);
+  if (!open_ || own == replicas_.end()) return false;
+  const auto stands_in = [&](const auto& named) {
+    const auto& [other_name, other] = named;
+    return other_name != name && other.end >= own->second.end && other.in_epoch &&
+           rule_->Counts(*this, other_name);
+  };
+  const size_t needed = Needed();
+  return needed > 0 && std::cmp_greater_equal(std::ranges::count_if(replicas_, stands_in), needed);
 }
 
 bool Replicas::IsCatchingUp(const Replica& replica) const {

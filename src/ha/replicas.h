@@ -89,6 +89,8 @@ class Replicas {
   size_t Needed() const;
   // The same after the master has given up on as many replicas as its settings allow.
   size_t FewestNeeded() const;
+  // HA-39: whether commits need replicas, and enough others have all that the replica `name` has.
+  [[nodiscard]] bool IsSpare(const std::string& name) const;
   // Whether it lacks a part of the log that the master had when it connected, or lags too far.
   bool IsCatchingUp(const Replica& replica) const;
 

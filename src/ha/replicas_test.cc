@@ -23,8 +23,8 @@ class WaitingMaster {
     ctx.SleepFor(milliseconds(100)).value();
   }
 
-  // The slave with that brokerId at 10.0.0.`host` has the message.
-  void Acknowledge(uint64_t link, int64_t broker_id, uint8_t host) {
+  // The slave with that brokerId at 10.0.0.`host` has the message. Returns whether it is spare.
+  bool Acknowledge(uint64_t link, int64_t broker_id, uint8_t host) {
     const Endpoint address{.ip = IpAddress::V4(10, 0, 0, host), .port = 10911};
     const RosterEntry member{
         .id = fmt::to_string(broker_id), .broker_id = broker_id, .address = address.ToString()};
@@ -33,7 +33,10 @@ class WaitingMaster {
                                          .member = member,
                                          .end = store_->log().held(),
                                          .heard = ctx_.Now()});
+    return replicas_.IsSpare(member.Describe());
   }
+
+  void Open() { replicas_.Open(); }
 
   // Counts the acknowledgements, and closes the store.
   bool AnswersSendOk() {
@@ -65,6 +68,17 @@ SIM_TEST(Replicas, CountsASlaveOnceThatReturnsAtAnotherAddress) {
   master.Acknowledge(/*link=*/1, /*broker_id=*/1, /*host=*/1);
   master.Acknowledge(/*link=*/2, /*broker_id=*/1, /*host=*/2);
   EXPECT_FALSE(master.AnswersSendOk());
+}
+
+// HA-39.
+SIM_TEST(Replicas, OnlyASlaveThatAcknowledgesAfterTheNeededOnesIsSpare) {
+  WaitingMaster master(ctx, sim);
+  master.Acknowledge(/*link=*/1, /*broker_id=*/1, /*host=*/1);
+  master.Acknowledge(/*link=*/2, /*broker_id=*/2, /*host=*/2);
+  master.Open();
+  EXPECT_FALSE(master.Acknowledge(/*link=*/2, /*broker_id=*/2, /*host=*/2));
+  EXPECT_TRUE(master.Acknowledge(/*link=*/3, /*broker_id=*/3, /*host=*/3));
+  EXPECT_TRUE(master.AnswersSendOk());
 }
 
 SIM_TEST(Replicas, CountsTwoSlavesWithOneBrokerIdWhileBothReport) {
