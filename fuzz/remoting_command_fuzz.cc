@@ -1,7 +1,11 @@
 // Frames from the network. Whatever decodes is encoded and decoded again; from then on nothing may
 // change. (The first time bytes that are no UTF-8 are replaced, which can make two keys one.)
 #include <algorithm>
+#include <deque>
+#include <memory>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "base/assert.h"
 #include "wire/header_encoding.h"
@@ -42,14 +46,36 @@ void CheckShortcuts(const Bytes& frame) {
   RMQ_ASSERT(EncodeFrame(quick) == EncodeFrame(slow));
 }
 
-// WIRE-20.
+// Accepts each request, and keeps its fields.
+class FieldKeeper final : public SignatureCheck {
+ public:
+  explicit FieldKeeper(std::deque<std::vector<ExtFields::Field>>& kept) : kept_(kept) {}
+  [[nodiscard]] std::string_view user_name() const override { return "any"; }
+  [[nodiscard]] bool Accepts(std::span<const ExtFields::Field> fields,
+                             rmq::Slice /*body*/) const override {
+    kept_.emplace_back(fields.begin(), fields.end());
+    return true;
+  }
+
+ private:
+  std::deque<std::vector<ExtFields::Field>>& kept_;
+};
+
+// WIRE-20, ACCESS-45.
 template <typename View>
 void CheckInPlace(rmq::Slice input) {
   RequestRun<View> run;
   Bytes first_frame;
-  run.Fill(first_frame, input, kMaxFrameSize);
+  std::deque<std::vector<ExtFields::Field>> verified;
+  run.Fill(first_frame, input, kMaxFrameSize, std::make_shared<FieldKeeper>(verified));
   for (const View& view : run.requests()) {
     const RemotingCommand command = DecodeFrame(run.Share(view.frame)).value();
+    if (view.is_verified) {
+      const ExtFields& fields = command.ext_fields;
+      RMQ_ASSERT(!view.is_proxied);
+      RMQ_ASSERT(verified.front() == std::vector(fields.begin(), fields.end()));
+      verified.pop_front();
+    }
     RMQ_ASSERT(!command.IsResponse());
     RMQ_ASSERT(command.request_code() == view.code);
     RMQ_ASSERT(command.opaque == view.opaque);

@@ -5,6 +5,7 @@
 #include "access/options.h"
 #include "access/policy.h"
 #include "access/seal.h"
+#include "access/server_signature.h"
 #include "access/signature.h"
 
 namespace rmq::access {
@@ -24,6 +25,23 @@ wire::RemotingCommand SignedByAlice() {
   request.body = Bytes::Copy("body");
   SignerFor({"alice", "secret"})(request);
   return request;
+}
+
+// ACCESS-45.
+TEST(UserSignatureCheck, AcceptsOnlyWhatItsUserHasSignedAsAClient) {
+  const auto accepts = [](const Credentials& user, const wire::RemotingCommand& request) {
+    const std::vector fields(request.ext_fields.begin(), request.ext_fields.end());
+    return UserSignatureCheck(user).Accepts(fields, request.body.view());
+  };
+  EXPECT_TRUE(accepts({"alice", "secret"}, SignedByAlice()));
+  EXPECT_FALSE(accepts({"alice", "other"}, SignedByAlice()));
+  EXPECT_FALSE(accepts({"bob", "secret"}, SignedByAlice()));
+  // The receiver of a server's request could spread its signed text over the fields of a send.
+  wire::RemotingCommand forged;
+  forged.body = Bytes::Copy(kBindingPrefix.substr(8));
+  const Credentials inner{std::string(kBindingPrefix.substr(0, 8)), "secret"};
+  SignerFor(inner)(forged);
+  EXPECT_FALSE(accepts(inner, forged));
 }
 
 // ACCESS-1. Python's hmac gives this signature for "aliceGTbody".

@@ -28,14 +28,14 @@ std::string_view TextOf(std::span<const unsigned char> bytes) {
 }
 
 // Sorts the numbers of the fields. Each has its key's first byte in front, which mostly decides.
-fmt::memory_buffer JoinSignedValues(const wire::RemotingCommand& request) {
+template <typename Fields>
+fmt::memory_buffer JoinSignedValues(const Fields& fields, int32_t version) {
   constexpr unsigned kNumberBits = 32;
-  const wire::ExtFields& fields = request.ext_fields;
   fmt::basic_memory_buffer<uint64_t, kUsualFieldCount> order;
   for (size_t i = 0; i < fields.size(); ++i) {
     const std::string_view key = fields[i].key;
-    const bool is_late = key == kProxiedField ||
-                         (key == kUniqueKeyQueryField && request.version <= wire::kVersion4_9_3);
+    const bool is_late =
+        key == kProxiedField || (key == kUniqueKeyQueryField && version <= wire::kVersion4_9_3);
     if (is_late || key == kSignatureField) continue;
     const uint64_t first_byte = key.empty() ? 0 : static_cast<uint8_t>(key.front());
     order.push_back(first_byte << kNumberBits | i);
@@ -49,17 +49,23 @@ fmt::memory_buffer JoinSignedValues(const wire::RemotingCommand& request) {
   return values;
 }
 
+fmt::memory_buffer JoinSignedValues(const wire::RemotingCommand& request) {
+  return JoinSignedValues(request.ext_fields, request.version);
+}
+
 bool SameSignature(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
 // ACCESS-50. The signed text is `values` and then the body, wherever a forger has split the two.
-bool BreaksItsBinding(const wire::RemotingCommand& request, std::string_view values) {
+bool BeginsWithBinding(std::string_view values, std::string_view body) {
   const size_t in_values = std::min(values.size(), kBindingPrefix.size());
-  if (!values.starts_with(kBindingPrefix.substr(0, in_values)) ||
-      !request.body.text().starts_with(kBindingPrefix.substr(in_values))) {
-    return false;
-  }
+  return values.starts_with(kBindingPrefix.substr(0, in_values)) &&
+         body.starts_with(kBindingPrefix.substr(in_values));
+}
+
+bool BreaksItsBinding(const wire::RemotingCommand& request, std::string_view values) {
+  if (!BeginsWithBinding(values, request.body.text())) return false;
   const std::string binding = BindingOf(request);
   return !values.starts_with(binding) || request.ext_fields.Find(kBindingField) != binding;
 }
@@ -134,6 +140,19 @@ bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
   return SameSignature(wire::ToBase64(TextOf(Digest(values, request.body.text()))),
                        request.ext_fields.Find(kSignatureField).value_or("")) &&
          !BreaksItsBinding(request, values);
+}
+
+bool UserSignatureCheck::Accepts(std::span<const wire::ExtFields::Field> fields, Slice body) const {
+  const auto value_of = [&](std::string_view key) {
+    const auto found = std::ranges::find(fields, key, &wire::ExtFields::Field::key);
+    return found == fields.end() ? std::string_view() : found->value;
+  };
+  if (value_of(kUserField) != name_) return false;
+  const fmt::memory_buffer joined = JoinSignedValues(fields, wire::kOurVersion);
+  const std::string_view values(joined.data(), joined.size());
+  return SameSignature(wire::ToBase64(TextOf(key_.Digest(values, AsText(body)))),
+                       value_of(kSignatureField)) &&
+         !BeginsWithBinding(values, AsText(body));
 }
 
 std::string SigningKey::SignText(std::string_view text) {

@@ -5,11 +5,13 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "access/credentials.h"
 #include "wire/remoting_command.h"
+#include "wire/request_run.h"
 
 namespace rmq::access {
 
@@ -20,7 +22,7 @@ using wire::kProxiedField;
 
 std::string UpperHexOf(std::string_view bytes);
 
-// One executor.
+// It never changes, so any thread may use it.
 class SigningKey {
  public:
   explicit SigningKey(std::string_view secret);
@@ -35,6 +37,7 @@ class SigningKey {
   bool HasSignedText(std::string_view text, std::string_view hex);
 
  private:
+  friend class UserSignatureCheck;
   using Sha1 = std::array<unsigned char, 20>;
   struct Pads;
   struct Free {
@@ -43,6 +46,21 @@ class SigningKey {
   [[nodiscard]] Sha1 Digest(std::string_view first, std::string_view second) const;
 
   std::unique_ptr<Pads, Free> pads_;
+};
+
+// Accepts the requests that name this user and have its signature. It leaves those of servers,
+// which have a binding (ACCESS-50), to SigningKey::HasSigned.
+class UserSignatureCheck final : public wire::SignatureCheck {
+ public:
+  explicit UserSignatureCheck(const Credentials& user) : name_(user.name), key_(user.secret) {}
+
+  [[nodiscard]] bool Accepts(std::span<const wire::ExtFields::Field> fields,
+                             Slice body) const override;
+  [[nodiscard]] std::string_view user_name() const override { return name_; }
+
+ private:
+  const std::string name_;
+  const SigningKey key_;
 };
 
 // What a signature covers in front of the body.

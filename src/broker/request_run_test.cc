@@ -18,13 +18,19 @@ class Pipeline {
   Pipeline(Context& ctx, sim::Simulation& sim, const TestBroker& broker,
            const std::vector<wire::RemotingCommand>& requests)
       : ctx_(ctx),
-        stream_(sim.runtime().network().Connect(ctx, *Endpoint::Parse(broker.address())).value()),
-        count_(requests.size()) {
+        stream_(sim.runtime().network().Connect(ctx, *Endpoint::Parse(broker.address())).value()) {
+    Write(requests);
+  }
+
+  // REQUIRES: the earlier requests have been answered.
+  Pipeline& Write(const std::vector<wire::RemotingCommand>& requests) {
+    count_ = requests.size();
     std::string frames;
     for (size_t i = 0; i < requests.size(); ++i) {
       frames += remoting::FrameOf(requests[i], static_cast<int32_t>(i));
     }
-    runtime::WriteFully(ctx, *stream_, AsBytes(frames)).value();
+    runtime::WriteFully(ctx_, *stream_, AsBytes(frames)).value();
+    return *this;
   }
 
   wire::RemotingCommand NextAnswer() {
@@ -46,7 +52,7 @@ class Pipeline {
  private:
   Context& ctx_;
   std::unique_ptr<runtime::Stream> stream_;
-  size_t count_;
+  size_t count_ = 0;
 };
 
 wire::RemotingCommand SendWithId(SendSpec spec) {
@@ -123,21 +129,38 @@ SIM_TEST(RunOfSends, CountsItsOwnSendsAgainstTheCapacity) {
       testing::ElementsAre("at 1", "at 2", "SYSTEM_BUSY"));
 }
 
-SIM_TEST_SEEDS(RunOfSends, LendsNoSendTheRightsOfAnother, /*seeds=*/10) {
-  TestBroker broker(sim);
-  TestClient client(ctx, sim);
-  ASSERT_TRUE(broker.StartAndWait(
-      ctx, {{"authenticationEnabled", "true"},
-            {"authorizationEnabled", "true"},
-            {"initAuthenticationUser", R"({"username":"root","password":"secret"})"}}));
-  for (const std::string name : {"ann", "bob"}) {
-    client.Ask(broker,
-               SignedBy("root", RawRequest(wire::RequestCode::kAuthCreateUser, {{"username", name}},
-                                           wire::EncodeUserInfo({name, "secret"}))));
+// A broker with access control, and with network threads in half of the seeds. The user ann may
+// send to the topic T, and bob may do nothing.
+struct BrokerWithUsers {
+  BrokerWithUsers(Context& ctx, sim::Simulation& sim, KeyValues keys = {})
+      : broker(sim), client(ctx, sim) {
+    keys.insert(keys.end(),
+                {{"authenticationEnabled", "true"},
+                 {"authorizationEnabled", "true"},
+                 {"initAuthenticationUser", R"({"username":"root","password":"secret"})"},
+                 {"serverSelectorThreads", sim.seed() % 2 == 0 ? "0" : "1"},
+                 {"serverSelectorAfter", "0"}});
+    EXPECT_TRUE(broker.StartAndWait(ctx, keys));
+    for (const char* name : {"ann", "bob"})
+      SetUser(wire::RequestCode::kAuthCreateUser, {name, "secret"});
+    const wire::AclInfo acl{"User:ann", {{"", {{"Topic:T", {"Pub"}, {}, "Allow"}}}}};
+    client.Ask(broker, SignedBy("root", RawRequest(wire::RequestCode::kAuthCreateAcl, {},
+                                                   wire::EncodeAclInfo(acl))));
   }
-  const wire::AclInfo acl{"User:ann", {{"", {{"Topic:T", {"Pub"}, {}, "Allow"}}}}};
-  client.Ask(broker, SignedBy("root", RawRequest(wire::RequestCode::kAuthCreateAcl, {},
-                                                 wire::EncodeAclInfo(acl))));
+
+  void SetUser(wire::RequestCode code, const wire::UserInfo& user) {
+    const wire::RemotingCommand request =
+        RawRequest(code, {{"username", user.username}}, wire::EncodeUserInfo(user));
+    EXPECT_EQ(client.Ask(broker, SignedBy("root", request)).remark, "");
+  }
+
+  TestBroker broker;
+  TestClient client;
+};
+
+SIM_TEST_SEEDS(RunOfSends, LendsNoSendTheRightsOfAnother, /*seeds=*/10) {
+  const BrokerWithUsers users(ctx, sim);
+  const TestBroker& broker = users.broker;
   const wire::RemotingCommand send = SendWithId({});
   // The first one ends the time in which the connection is a stranger's.
   Pipeline pipeline(
@@ -147,6 +170,57 @@ SIM_TEST_SEEDS(RunOfSends, LendsNoSendTheRightsOfAnother, /*seeds=*/10) {
   EXPECT_THAT(pipeline.Outcomes(),
               testing::ElementsAre("at 0", "at 1", "NO_PERMISSION", "NO_PERMISSION",
                                    "NO_PERMISSION", "NO_PERMISSION", "at 2"));
+}
+
+SIM_TEST_SEEDS(RunOfSends, OfTheConnectionsUserIsCheckedSendBySend, /*seeds=*/10) {
+  const BrokerWithUsers users(ctx, sim, {{"enableLmq", "true"}, {"enableMultiDispatch", "true"}});
+  const wire::RemotingCommand send = SignedBy("ann", SendWithId({}));
+  Pipeline pipeline(ctx, sim, users.broker, {send});
+  ASSERT_THAT(pipeline.Outcomes(), testing::ElementsAre("at 0"));
+  const auto with_field = [](std::string_view key, std::string_view value) {
+    wire::RemotingCommand request = SendWithId({});
+    request.ext_fields.Set(key, value);
+    return SignedBy("ann", request);
+  };
+  wire::RemotingCommand other_body = send;
+  other_body.body = Bytes::Copy("forged");
+  const std::vector<wire::RemotingCommand> refused = {
+      other_body,
+      SignedBy("ann", SendWithId({.topic = "U"})),
+      SignedBy("bob", SendWithId({})),  // It has the same password.
+      SignedBy("ann", SendWithId({.properties = Property("INNER_MULTI_DISPATCH", "%LMQ%other")})),
+      with_field("onBehalfOf", "root"),
+      with_field("serverTarget", "192.0.2.1:10911")};
+  for (size_t i = 0; i < refused.size(); ++i) {
+    EXPECT_THAT(pipeline.Write({send, refused[i], send}).Outcomes(),
+                testing::ElementsAre(fmt::format("at {}", 2 * i + 1), "NO_PERMISSION",
+                                     fmt::format("at {}", 2 * i + 2)))
+        << i;
+  }
+}
+
+SIM_TEST_SEEDS(RunOfSends, IsNotVerifiedWithAPasswordThatHasChanged, /*seeds=*/10) {
+  BrokerWithUsers users(ctx, sim);
+  const wire::RemotingCommand with_old = SignedBy("ann", SendWithId({}));
+  const wire::RemotingCommand with_new = SignedBy("ann", SendWithId({}), "new");
+  Pipeline pipeline(ctx, sim, users.broker, {with_old, with_old});
+  ASSERT_THAT(pipeline.Outcomes(), testing::ElementsAre("at 0", "at 1"));
+  users.SetUser(wire::RequestCode::kAuthUpdateUser,
+                {.username = "ann", .password = "new", .keep_former_password_ms = 0});
+  EXPECT_THAT(pipeline.Write({with_old, with_new}).Outcomes(),
+              testing::ElementsAre("NO_PERMISSION", "at 2"));
+  users.SetUser(wire::RequestCode::kAuthUpdateUser, {.username = "ann", .user_status = "disable"});
+  EXPECT_THAT(pipeline.Write({with_new}).Outcomes(), testing::ElementsAre("NO_PERMISSION"));
+}
+
+SIM_TEST_SEEDS(RunOfSends, OfTheConnectionsUserIsChargedOnce, /*seeds=*/10) {
+  const BrokerWithUsers users(ctx, sim, {{"sendByteRateLimits", "User:ann=3500"}});
+  const wire::RemotingCommand send = SignedBy("ann", SendWithId({.body = std::string(1000, 'x')}));
+  Pipeline pipeline(ctx, sim, users.broker, {SignedBy("ann", SendWithId({}))});
+  ASSERT_THAT(pipeline.Outcomes(), testing::ElementsAre("at 0"));
+  ASSERT_TRUE(ctx.SleepFor(seconds(2)).has_value());
+  EXPECT_THAT(pipeline.Write(std::vector(5, send)).Outcomes(),
+              testing::ElementsAre("at 1", "at 2", "at 3", testing::_, "SYSTEM_BUSY"));
 }
 
 SIM_TEST_SEEDS(RunOfAcks, GivesEachAckItsOwnOutcome, /*seeds=*/10) {

@@ -133,6 +133,9 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   [[nodiscard]] bool TakesRuns() const override {
     return options_.runs != nullptr && !is_stranger_;
   }
+  [[nodiscard]] const wire::SignatureCheckPtr& signature_check() const override {
+    return signature_check_;
+  }
   void ReceivedRun(wire::AnyRun run, size_t size) override;
   void TurnEnded() override;
   void Written() override { PauseOrResume(); }
@@ -159,6 +162,7 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   bool encrypted_ = false;
   Connection* self_ = nullptr;
   BadFrameLog* shared_log_ = nullptr;
+  wire::SignatureCheckPtr signature_check_;
 
   std::shared_ptr<Line> line_;  // null some time after closed_
   // One of these is `line_`, until it closes.
@@ -601,6 +605,9 @@ void Connection::SetStranger(bool is_stranger) {
 }
 bool Connection::is_stranger() const {
   return impl_->is_stranger_;
+}
+void Connection::SetSignatureCheck(const wire::SignatureCheckPtr& check) {
+  impl_->signature_check_ = check;
 }
 void Connection::ShareBadFrameLog(BadFrameLog& log) {
   impl_->shared_log_ = &log;

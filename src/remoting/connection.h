@@ -139,6 +139,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // ACCESS-18: its peer has yet to show who it is. Until then it stays on its executor.
   void SetStranger(bool is_stranger);
   bool is_stranger() const;
+  // ACCESS-45: the executor that reads its runs verifies them with `check`, which may be null. That
+  // begins with the next response at the latest.
+  void SetSignatureCheck(const wire::SignatureCheckPtr& check);
   // CONN-2: its warning of undecodable bytes goes through `log`, which outlives its open time.
   void ShareBadFrameLog(BadFrameLog& log);
   // What it holds in both directions.

@@ -34,6 +34,8 @@ class Line {
     virtual void Received(wire::RemotingCommand&& command, size_t frame_size) = 0;
     // CONN-21: whether it wants sends and acks in runs. Others still come as commands.
     [[nodiscard]] virtual bool TakesRuns() const = 0;
+    // ACCESS-45: what verifies the requests of its runs. It may be null, and it may change.
+    [[nodiscard]] virtual const wire::SignatureCheckPtr& signature_check() const = 0;
     virtual void ReceivedRun(wire::AnyRun run, size_t size) = 0;
     // Follows the last Received of a turn.
     virtual void TurnEnded() = 0;

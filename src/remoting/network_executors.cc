@@ -42,6 +42,7 @@ struct Orders {
   uint64_t sent_sum = 0;       // the estimated bytes of all commands, these too
   uint64_t delivered_sum = 0;  // the bytes of the frames that the owner has got
   uint32_t max_frame_size = 0;
+  wire::SignatureCheckPtr signature_check;
   bool end = false;
   bool leave = false;  // No orders follow until it is answered.
 };
@@ -144,7 +145,8 @@ class FarEnd final : public Line::Owner {
         near_(std::move(near)),
         limits_(limits),
         takes_runs_(owner.TakesRuns()),
-        max_frame_size_(owner.MaxFrameSize()) {}
+        max_frame_size_(owner.MaxFrameSize()),
+        signature_check_(owner.signature_check()) {}
 
   void Start(Executor& executor, StreamLine::State state) {
     closed_ = false;
@@ -159,6 +161,7 @@ class FarEnd final : public Line::Owner {
     sent_sum_ = orders.sent_sum;
     delivered_sum_ = orders.delivered_sum;
     max_frame_size_ = orders.max_frame_size;
+    signature_check_ = std::move(orders.signature_check);
     for (Orders::Outgoing& outgoing : orders.outgoing) outgoing.SendTo(*line_);
     if (orders.end) line_->EndAfterWrites();
     FollowWindow();
@@ -176,6 +179,9 @@ class FarEnd final : public Line::Owner {
     Collect({std::move(command), frame_size});
   }
   [[nodiscard]] bool TakesRuns() const override { return takes_runs_; }
+  [[nodiscard]] const wire::SignatureCheckPtr& signature_check() const override {
+    return signature_check_;
+  }
   void ReceivedRun(wire::AnyRun run, size_t size) override { Collect({std::move(run), size}); }
   void TurnEnded() override {
     if (!incoming_.empty()) Post();
@@ -228,6 +234,7 @@ class FarEnd final : public Line::Owner {
   const Limits limits_;
   const bool takes_runs_;
   uint32_t max_frame_size_;
+  wire::SignatureCheckPtr signature_check_;
   std::shared_ptr<StreamLine> line_;
   bool closed_ = false;
 
@@ -379,6 +386,7 @@ void MovedLine::Post() {
   Orders orders = orders_;
   orders.outgoing = std::move(outgoing);
   orders.max_frame_size = owner_.MaxFrameSize();
+  orders.signature_check = owner_.signature_check();
   posted_delivered_sum_ = orders.delivered_sum;
   network_.Post(
       [far = far_, orders = std::move(orders)]() mutable { far->Take(std::move(orders)); });

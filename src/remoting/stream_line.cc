@@ -111,7 +111,7 @@ void StreamLine::Take(Bytes first_frame, Slice received) {
   // CONN-21. After a frame that only looks as if a run could take it, the rest of the read goes
   // without runs: each new try would allocate room for all of it.
   const auto take_run = [&](auto run) {
-    takes_runs = run.Fill(first_frame, received, owner_.MaxFrameSize());
+    takes_runs = run.Fill(first_frame, received, owner_.MaxFrameSize(), owner_.signature_check());
     if (run.requests().empty()) return false;
     const size_t size = run.size_bytes();
     owner_.ReceivedRun(std::move(run), size);

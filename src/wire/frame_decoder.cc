@@ -15,6 +15,16 @@ constexpr size_t kLongestHeaderInPlace = 64 << 10;
 constexpr std::string_view kJsonBeginning = "{\"code\":";
 constexpr size_t kOtherField = 30;
 constexpr size_t kOpaqueField = 31;
+// The usual fields that no View has. Their numbers follow those of a send's fields.
+constexpr std::array<std::string_view, 9> kOtherUsualKeys = {
+    "AccessKey", "Signature", "SecurityToken", "bname", "ns", "nsd", "oway", "lo", "ReqT"};
+static_assert(kLongSendFields.size() + kOtherUsualKeys.size() <= UsualFields::kMostCount);
+
+std::optional<size_t> NumberOfOtherKey(std::string_view key) {
+  const auto* found = std::ranges::find(kOtherUsualKeys, key);
+  if (found == kOtherUsualKeys.end()) return std::nullopt;
+  return kLongSendFields.size() + static_cast<size_t>(found - kOtherUsualKeys.begin());
+}
 
 std::string_view HeaderOfFrame(Slice frame) {
   return AsText(frame.subspan(kFramePrefixSize, HeaderLength(frame.data())));
@@ -159,13 +169,17 @@ struct FieldsOfView<Ack> {
 template <typename View>
 class FieldTaker {
  public:
-  explicit FieldTaker(View& request) : request_(request) {}
+  FieldTaker(View& request, UsualFields& usual) : request_(request), usual_(usual) {
+    usual.Clear();
+  }
 
   // Returns the field's number. Empty: the frame is not usual.
   [[gnu::always_inline]] std::optional<size_t> Take(std::string_view key, std::string_view value) {
     const size_t field = FieldsOfView<View>::Named(request_.code, key);
     request_.is_proxied |= field == kOtherField && key == kProxiedField;
     seen_ |= 1U << field;
+    last_position_ = usual_.Add(field == kOtherField ? NumberOfOtherKey(key) : field,
+                                {.key = key, .value = value});
     if (++count_ > kMaxExtFields || !FieldsOfView<View>::Set(field, value, request_.header)) {
       return std::nullopt;
     }
@@ -174,9 +188,13 @@ class FieldTaker {
   [[nodiscard]] bool has_required() const {
     return (seen_ & FieldsOfView<View>::kRequired) == FieldsOfView<View>::kRequired;
   }
+  // Among the usual fields.
+  [[nodiscard]] size_t last_position() const { return last_position_; }
 
  private:
   View& request_;
+  UsualFields& usual_;
+  size_t last_position_ = 0;
   size_t count_ = 0;
   unsigned seen_ = 0;
 };
@@ -225,7 +243,8 @@ bool TakeRequestFlag(int32_t flag, View& request) {
 }
 
 template <typename View>
-[[gnu::flatten]] bool DecodeBinaryInPlace(std::string_view header, View& request) {
+[[gnu::flatten]] bool DecodeBinaryInPlace(std::string_view header, View& request,
+                                          UsualFields& usual) {
   const std::byte* const base = AsBytes(header).data();
   BinaryReader reader(base, 0, header.size());
   request.code = static_cast<RequestCode>(reader.Read<int16_t>());
@@ -236,7 +255,7 @@ template <typename View>
   reader.ReadCounted<int32_t>();  // remark
   const ExtFields::Piece all = reader.ReadCounted<int32_t>();
   if (reader.broken() || !is_request) return false;
-  FieldTaker<View> fields(request);
+  FieldTaker<View> fields(request, usual);
   for (BinaryReader list(base, all.at, all.at + all.size); !list.done();) {
     const ExtFields::Piece key = list.ReadCounted<int16_t>();
     const ExtFields::Piece value = list.ReadCounted<int32_t>();
@@ -262,7 +281,7 @@ class FrameDecoder<View>::Parser {
         json_{.at = header.data(), .end = header.data() + header.size()},
         constant_from_(json_.at),
         request_(request),
-        fields_(request) {}
+        fields_(request, decoder.fields_) {}
 
   [[gnu::flatten]] bool Parse() {
     decoder_.has_model_ = false;
@@ -319,7 +338,8 @@ class FrameDecoder<View>::Parser {
   // Its value has just been passed.
   void NoteVariable(const char* begin, size_t field) {
     if (const size_t index = decoder_.variable_count_++; index < kMostVariables) {
-      decoder_.variables_[index] = {.before = {constant_from_, begin}, .field = field};
+      decoder_.variables_[index] = {
+          .before = {constant_from_, begin}, .field = field, .position = fields_.last_position()};
     }
     constant_from_ = json_.at;
   }
@@ -341,10 +361,13 @@ template <typename View>
     std::string_view value;
     if (variable.field == kOpaqueField) {
       if (!json.TakeNumber(request.opaque)) return false;
-    } else if (!TakeJsonString(json, text, value) ||
-               !FieldsOfView<View>::Set(variable.field, value, request.header)) {
+      continue;
+    }
+    if (!TakeJsonString(json, text, value) ||
+        !FieldsOfView<View>::Set(variable.field, value, request.header)) {
       return false;
     }
+    fields_.Replace(variable.position, value);
   }
   if (!json.Pass(model_end_) || json.at != json.end) return false;
   text_ = text;
@@ -378,7 +401,8 @@ bool FrameDecoder<View>::Decode(Slice frame, View& request) {
   request.body = frame.subspan(kFramePrefixSize + header.size());
   if (HasHeaderType(frame, HeaderType::kRocketmq)) {
     request.header_type = HeaderType::kRocketmq;
-    return DecodeBinaryInPlace(header, request);
+    has_model_ = false;  // Its fields are about to be overwritten.
+    return DecodeBinaryInPlace(header, request, fields_);
   }
   if (has_model_) {
     if (DecodeLikeModel(header, request)) return true;

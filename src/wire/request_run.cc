@@ -71,7 +71,8 @@ Result<RequestRun<View>> RequestRun<View>::Of(const RemotingCommand& request) {
 }
 
 template <typename View>
-bool RequestRun<View>::Fill(Bytes& first_frame, Slice& received, uint32_t max_frame_size) {
+bool RequestRun<View>::Fill(Bytes& first_frame, Slice& received, uint32_t max_frame_size,
+                            const SignatureCheckPtr& check) {
   RMQ_ASSERT(requests_.empty());
   if (!first_frame.empty() && !FrameDecoder<View>::HasItsCode(first_frame.view())) return true;
   size_t count = first_frame.empty() ? 0 : 1;
@@ -84,6 +85,7 @@ bool RequestRun<View>::Fill(Bytes& first_frame, Slice& received, uint32_t max_fr
     text_size += MostUnescapedBytes(frame);
   }
   if (count == 0) return true;
+  check_ = check;
   requests_.reserve(count);
   std::byte* to = nullptr;
   others_ = Bytes::Make(frames_size + text_size, [&](auto room) { to = room.data(); });
@@ -110,6 +112,8 @@ bool RequestRun<View>::Add(FrameDecoder<View>& decoder, Slice frame) {
     return false;
   }
   DeriveFromHeader(request);
+  request.is_verified = check_ != nullptr && !decoder.usual_fields().empty() &&
+                        check_->Accepts(decoder.usual_fields(), request.body);
   size_bytes_ += frame.size();
   return true;
 }

@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -18,6 +20,17 @@ namespace rmq::wire {
 template <typename View>
 class FrameDecoder;
 
+// Verifies the signatures of one user (ACCESS-45). It never changes, so any executor may use it.
+class SignatureCheck {
+ public:
+  virtual ~SignatureCheck() = default;
+  [[nodiscard]] virtual std::string_view user_name() const = 0;
+  // `fields` are all fields of a request, and their keys differ.
+  [[nodiscard]] virtual bool Accepts(std::span<const ExtFields::Field> fields,
+                                     Slice body) const = 0;
+};
+using SignatureCheckPtr = std::shared_ptr<const SignatureCheck>;
+
 template <typename View>
 class RequestRun {
  public:
@@ -28,12 +41,16 @@ class RequestRun {
   // front of `received`. It stops at the first frame that is cut, or is left to DecodeFrame. What
   // it has added is gone from its arguments. Returns false if it has stopped at a frame with the
   // code of a View. REQUIRES: the run is empty; `first_frame` is empty or one whole frame.
-  bool Fill(Bytes& first_frame, Slice& received, uint32_t max_frame_size);
+  // `check` may be null. Otherwise it decides which requests are verified.
+  bool Fill(Bytes& first_frame, Slice& received, uint32_t max_frame_size,
+            const SignatureCheckPtr& check = nullptr);
 
   std::vector<View>& requests() { return requests_; }
   [[nodiscard]] const std::vector<View>& requests() const { return requests_; }
   // Of the frames that were added.
   [[nodiscard]] size_t size_bytes() const { return size_bytes_; }
+  // Null: no request is verified.
+  [[nodiscard]] const SignatureCheck* check() const { return check_.get(); }
 
   // A share of a request's frame or body.
   [[nodiscard]] Bytes Share(Slice part) const;
@@ -45,6 +62,7 @@ class RequestRun {
   Bytes first_;   // the first frame, or the body of Of
   Bytes others_;  // the other frames, and then the values without their escapes
   std::unique_ptr<RemotingCommand> command_;  // of Of
+  SignatureCheckPtr check_;
   size_t size_bytes_ = 0;
 };
 

@@ -42,12 +42,26 @@ std::string BinarySendFrame(std::string_view json_header) {
   return EncodeFrame(command);
 }
 
+// Accepts each request, and expects the fields that the general decoder finds. For that, the body
+// of each request is a copy of its JSON header.
+class SameFieldsCheck final : public SignatureCheck {
+ public:
+  [[nodiscard]] std::string_view user_name() const override { return "any"; }
+  [[nodiscard]] bool Accepts(std::span<const ExtFields::Field> fields, Slice body) const override {
+    const ExtFields all =
+        DecodeFrame(Bytes::Copy(FrameWithHeader(AsText(body)))).value().ext_fields;
+    EXPECT_THAT(std::vector(all.begin(), all.end()), testing::ElementsAreArray(fields));
+    return true;
+  }
+};
+
 template <typename View = Send>
-RequestRun<View> RunOfFrames(std::string_view frames, uint32_t max_frame_size = kMaxFrameSize) {
+RequestRun<View> RunOfFrames(std::string_view frames, uint32_t max_frame_size = kMaxFrameSize,
+                             const SignatureCheckPtr& check = nullptr) {
   RequestRun<View> run;
   Bytes first_frame;
   Slice received = AsBytes(frames);
-  run.Fill(first_frame, received, max_frame_size);
+  run.Fill(first_frame, received, max_frame_size, check);
   return run;
 }
 
@@ -103,6 +117,35 @@ TEST(SendRun, DerivesWhatTheStoreNeeds) {
               testing::ElementsAre(IndexKeyHash("orders#ABCDEF012345"), IndexKeyHash("orders#k1"),
                                    IndexKeyHash("orders#k2"), 0));
   EXPECT_FALSE(run.requests()[1].digest.has_value());  // It has no id.
+}
+
+// ACCESS-45.
+TEST(SendRun, HasOnlyRequestsWithUsualFieldsVerified) {
+  const auto java_with = [](std::string_view from, std::string_view to) {
+    std::string header(kHeaderOfJava);
+    header.replace(header.find(from), from.size(), to);
+    return FrameWithHeader(header, header);
+  };
+  const std::string usual = java_with("shop", "shop");
+  RemotingCommand binary = DecodeFrame(Bytes::Copy(java_with("orders", "others"))).value();
+  binary.header_type = HeaderType::kRocketmq;
+  const std::vector<std::pair<std::string, bool>> frames = {
+      {usual, true},
+      {java_with("paid", "sent"), true},  // Only a value that varies differs from the model.
+      {EncodeFrame(binary), true},
+      {usual, true},
+      {java_with("ReqT", "onBehalfOf"), false},
+      {java_with("ReqT", "onBehalfOf"), false},
+      {java_with("ReqT", "b"), false},
+      {java_with("ReqT", "Signature"), true}};
+  std::string received;
+  for (const auto& [frame, is_verified] : frames) received += frame;
+  const SendRun run = RunOfFrames(received, kMaxFrameSize, std::make_shared<SameFieldsCheck>());
+  ASSERT_THAT(run.requests(), testing::SizeIs(frames.size()));
+  for (size_t i = 0; i < frames.size(); ++i) {
+    EXPECT_EQ(run.requests()[i].is_verified, frames[i].second) << i;
+  }
+  EXPECT_FALSE(RunOfFrames(usual).requests().front().is_verified);
 }
 
 TEST(SendRun, EndsAtAFrameThatIsNoSendOrIsCutOrTooLarge) {

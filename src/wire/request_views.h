@@ -23,6 +23,8 @@ struct Send {
   HeaderType header_type = HeaderType::kJson;
   bool is_oneway = false;
   bool is_proxied = false;  // It has the field kProxiedField.
+  // It has only the usual fields of a client, and the run's SignatureCheck has accepted it.
+  bool is_verified = false;
 
   // The run fills these. There is a digest only for a single message that is stored under its own
   // topic, with its own properties.
@@ -44,6 +46,7 @@ struct Ack {
   HeaderType header_type = HeaderType::kJson;
   bool is_oneway = false;
   bool is_proxied = false;
+  bool is_verified = false;
 };
 
 // What a Connection needs to know of the request to answer it.

@@ -79,7 +79,11 @@ Account* Accounts::Find(std::string_view name) {
   account.is_inner = is_inner;
   if (is_stored) account.record = stored->second;
   if (!account.record.sealed_password.empty()) Unseal(account);
-  if (!account.password.empty()) account.key.emplace(account.password);
+  if (!account.password.empty()) {
+    account.key.emplace(account.password);
+    account.signature_check = std::make_shared<access::UserSignatureCheck>(
+        access::Credentials{.name = std::string(name), .secret = account.password});
+  }
   if (!account.former_password.empty()) account.former_key.emplace(account.former_password);
   account.policies = PoliciesOf(account.record);
   return &known_.emplace(name, std::move(account)).first->second;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,8 @@ struct Account {
   UserRecord record;
   std::string password;                   // empty: it can't be unsealed
   std::optional<access::SigningKey> key;  // of the password
+  // The same for other executors. Each change of the users makes a new one.
+  wire::SignatureCheckPtr signature_check;
   // Of record.former_password, also after its end. Empty: none, or it can't be unsealed.
   std::string former_password;
   std::optional<access::SigningKey> former_key;

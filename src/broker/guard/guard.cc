@@ -8,6 +8,7 @@
 #include "access/response_proof.h"
 #include "access/server_signature.h"
 #include "base/assert.h"
+#include "base/marks.h"
 #include "broker/common/answers.h"
 #include "broker/common/wait_until_readable.h"
 #include "broker/guard/rights.h"
@@ -284,22 +285,25 @@ bool Guard::AdmitTarget(remoting::Connection& connection,
   return false;
 }
 
-// `authorize` gets a caller who is identified, and returns its Denial or nothing.
-template <typename AuthorizeCaller>
-bool Guard::AdmitChecked(remoting::Connection& connection, const wire::RemotingCommand& request,
-                         Rates rates, AuthorizeCaller authorize) {
+std::optional<Guard::Caller> Guard::AdmitChecked(remoting::Connection& connection,
+                                                 const wire::RemotingCommand& request,
+                                                 Rates rates) {
   Caller caller = CallerAt(connection.peer().ip);
   std::optional<Denial> denial = Identify(request, caller);
-  if (caller.user != nullptr) connection.SetStranger(false);
-  if (IsProbe(request)) return true;
-  if (!denial.has_value()) denial = authorize(caller);
+  if (caller.user != nullptr) {
+    connection.SetStranger(false);
+    connection.SetSignatureCheck(caller.has_former_password ? nullptr
+                                                            : caller.user->signature_check);
+  }
+  if (IsProbe(request)) return caller;
+  if (!denial.has_value()) denial = Authorize(request, caller);
   std::optional<wire::RemotingCommand> refusal;
   if (denial.has_value() && Refusal(request, caller, *denial).has_value())
     refusal = access::MakeDenial(request, denial->remark);
   if (!refusal.has_value()) refusal = CheckLimits(request, caller, rates);
-  if (!refusal.has_value()) return true;
+  if (!refusal.has_value()) return caller;
   connection.Reply(request, *std::move(refusal));
-  return false;
+  return std::nullopt;
 }
 
 bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
@@ -307,46 +311,76 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
   if (!AdmitTarget(connection, request)) return false;
   const bool is_open = !config_.access.authentication_enabled &&
                        !request.ext_fields.Find(access::kProxiedField).has_value();
-  if (is_open && limits_.empty()) return true;
-  return AdmitChecked(connection, request, rates,
-                      [&](const Caller& caller) { return Authorize(request, caller); });
+  return (is_open && limits_.empty()) || AdmitChecked(connection, request, rates).has_value();
 }
 
-// ACCESS-45. Each request has its own signature, which covers all its fields.
+// The sender of the requests that `check` has accepted. It has no user if `check` is null, or if
+// the users have changed since the connection got `check`.
+Guard::Caller Guard::VerifiedCallerAt(const remoting::Connection& connection,
+                                      const wire::SignatureCheck* check) {
+  Caller caller = CallerAt(connection.peer().ip);
+  if (check == nullptr || caller.level == Level::kOpen) return caller;
+  Account* user = accounts_.Find(check->user_name());
+  const bool is_current = user != nullptr && user->signature_check.get() == check;
+  RMQ_SOMETIMES("broker: the users change while a verified run is on its way", !is_current);
+  if (is_current && user->record.enabled) caller.user = user;
+  return caller;
+}
+
+// False: nothing is charged or logged, and the request has to be checked as a command. `granted`
+// has the names for which the caller's policies were last found to suffice.
+template <typename View>
+bool Guard::AdmitVerified(const Caller& caller, const View& request,
+                          std::optional<Names>& granted) {
+  constexpr bool kIsSend = std::same_as<View, wire::Send>;
+  const auto& header = request.header;
+  Names names(header.topic, {});
+  if constexpr (!kIsSend) names.second = header.consumer_group;
+  if (caller.needs_policies() && (granted != names || config_.has_light_queues())) {
+    Rights rights = RightsOf(caller);
+    if (granted != names) rights.RequireOnNames(*FindRule(request.code), names.first, names.second);
+    if constexpr (kIsSend)
+      rights.RequireOnLightQueues(header.topic, header.properties, request.body);
+    if (!rights.suffice()) return false;
+    granted = names;
+  }
+  if constexpr (kIsSend) {
+    const auto bytes = static_cast<int64_t>(request.body.size() + header.properties.size());
+    return !limits_.limits_sends() ||
+           !limits_
+                .TakeSend({.user = caller.user->record.name, .topic = header.topic}, bytes,
+                          Rates::kCharge, clock_.Now())
+                .has_value();
+  }
+  return true;
+}
+
+// ACCESS-45.
 template <typename View>
 Guard::Senders Guard::Admit(remoting::Connection& connection, wire::RequestRun<View>& run) {
   const bool checks_all = config_.access.authentication_enabled || limits_.limits_sends();
+  const Caller verified = VerifiedCallerAt(connection, run.check());
+  std::optional<Names> granted;
   wire::RemotingCommand request;
-  std::optional<Grant> last;
-  const Account* user = nullptr;
-  const auto admit = [&](const View& view) {
+  const auto admit = [&](const View& view) -> std::optional<Caller> {
+    if (view.is_verified && verified.user != nullptr && AdmitVerified(verified, view, granted)) {
+      RMQ_REACHED("broker: a signed request is admitted without a second decoding");
+      return verified;
+    }
     wire::DecodeFrameInto(run.Share(view.frame), request).value();
-    if (!AdmitTarget(connection, request)) return false;
-    return AdmitChecked(connection, request, Rates::kCharge, [&](const Caller& caller) {
-      user = caller.user;
-      const RequestRule& rule = *FindRule(view.code);
-      Grant needed{.caller = caller, .topic = view.header.topic};
-      RMQ_ASSERT(request.ext_fields.Find(rule.topic_field) == needed.topic);
-      if constexpr (std::same_as<View, wire::Ack>) {
-        needed.group = view.header.consumer_group;
-        RMQ_ASSERT(request.ext_fields.Find(rule.group_field) == needed.group);
-      }
-      // With light queues the rights depend on each message (LITE-11).
-      if (last == needed && !config_.has_light_queues()) return std::optional<Denial>();
-      std::optional<Denial> denial = Authorize(request, caller);
-      if (!denial.has_value()) last = needed;
-      return denial;
-    });
+    if (!AdmitTarget(connection, request)) return std::nullopt;
+    return AdmitChecked(connection, request, Rates::kCharge);
   };
   Senders senders;
   size_t admitted_count = 0;
   std::erase_if(run.requests(), [&](const View& view) {
     if (checks_all || view.is_proxied) {
-      user = nullptr;
-      if (!admit(view)) return true;
-      if (std::same_as<View, wire::Send> && user != nullptr) {
+      const std::optional<Caller> caller = admit(view);
+      if (!caller.has_value()) return true;
+      if (std::same_as<View, wire::Send> && caller->user != nullptr) {
+        senders.reserve(run.requests().size());
         senders.resize(admitted_count);
-        senders.push_back(user->record.name);
+        senders.push_back(caller->user->record.name);
       }
     }
     ++admitted_count;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "access/delegation.h"
@@ -94,25 +95,23 @@ class Guard {
     access::Level level = access::Level::kOpen;
     bool is_enforced = false;
     bool has_former_password = false;  // It has signed with that one (ACCESS-39).
-    bool operator==(const Caller&) const = default;
 
     [[nodiscard]] bool needs_policies() const {
       return user != nullptr && level == access::Level::kAuthorization && !user->record.is_super;
     }
   };
-  // ACCESS-45: a caller that has the rights for the requests of a run with these names.
-  struct Grant {
-    Caller caller;
-    std::string_view topic;
-    std::string_view group;
-    bool operator==(const Grant&) const = default;
-  };
+  // The topic and the consumer group that a request of a run names.
+  using Names = std::pair<std::string_view, std::string_view>;
   using Found = std::expected<Account*, Denial>;
 
   bool AdmitTarget(remoting::Connection& connection, const wire::RemotingCommand& request) const;
-  template <typename AuthorizeCaller>
-  bool AdmitChecked(remoting::Connection& connection, const wire::RemotingCommand& request,
-                    Rates rates, AuthorizeCaller authorize);
+  // Empty: the request is refused, and answered.
+  std::optional<Caller> AdmitChecked(remoting::Connection& connection,
+                                     const wire::RemotingCommand& request, Rates rates);
+  Caller VerifiedCallerAt(const remoting::Connection& connection,
+                          const wire::SignatureCheck* check);
+  template <typename View>
+  bool AdmitVerified(const Caller& caller, const View& request, std::optional<Names>& granted);
   [[nodiscard]] Caller CallerAt(const IpAddress& source) const;
   // These set `*by_former` if the signature is that of the user's former password.
   template <typename HasSigned>

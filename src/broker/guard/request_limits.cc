@@ -48,7 +48,13 @@ std::optional<RequestLimits::Excess> RequestLimits::Take(const wire::RemotingCom
                                                          Tick now) {
   if (empty()) return std::nullopt;
   const wire::RequestCode code = request.request_code();
-  if (IsSendRequest(code)) return TakeSend(request, user, rates, now);
+  if (IsSendRequest(code)) {
+    const std::string_view topic_field = FindRule(code)->topic_field;
+    const std::string_view properties =
+        request.ext_fields.Find(topic_field == "topic" ? "properties" : "i").value_or("");
+    return TakeSend({.user = user, .topic = request.ext_fields.Find(topic_field).value_or("")},
+                    static_cast<int64_t>(request.body.size() + properties.size()), rates, now);
+  }
   // The size of the copy is not known before the message is read.
   if (code == wire::RequestCode::kConsumerSendMsgBack)
     return CheckStored(ByteOwner::kUser, user, 1);
@@ -56,16 +62,9 @@ std::optional<RequestLimits::Excess> RequestLimits::Take(const wire::RemotingCom
   return std::nullopt;
 }
 
-std::optional<RequestLimits::Excess> RequestLimits::TakeSend(const wire::RemotingCommand& request,
-                                                             std::string_view user, Rates rates,
-                                                             Tick now) {
-  const std::string_view topic_field = FindRule(request.request_code())->topic_field;
-  const RequestRates::Names names{.user = user,
-                                  .topic = request.ext_fields.Find(topic_field).value_or("")};
-  const std::string_view properties =
-      request.ext_fields.Find(topic_field == "topic" ? "properties" : "i").value_or("");
-  const auto bytes = static_cast<int64_t>(request.body.size() + properties.size());
-  if (auto excess = CheckStored(ByteOwner::kUser, user, bytes)) return excess;
+std::optional<RequestLimits::Excess> RequestLimits::TakeSend(const RequestRates::Names& names,
+                                                             int64_t bytes, Rates rates, Tick now) {
+  if (auto excess = CheckStored(ByteOwner::kUser, names.user, bytes)) return excess;
   if (auto excess = CheckStored(ByteOwner::kTopic, names.topic, bytes)) return excess;
   if (rates == Rates::kAlreadyCharged) return std::nullopt;
   auto of_requests = send_rates_.Check(names, 1, now);

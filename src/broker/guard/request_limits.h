@@ -38,10 +38,11 @@ class RequestLimits {
   // Counts `request`, or else returns the limit that it exceeds. `user` may be empty.
   std::optional<Excess> Take(const wire::RemotingCommand& request, std::string_view user,
                              Rates rates, Tick now);
+  // The same for a send whose body and properties have `bytes`.
+  std::optional<Excess> TakeSend(const RequestRates::Names& names, int64_t bytes, Rates rates,
+                                 Tick now);
 
  private:
-  std::optional<Excess> TakeSend(const wire::RemotingCommand& request, std::string_view user,
-                                 Rates rates, Tick now);
   std::optional<Excess> TakeRead(const wire::RemotingCommand& request, std::string_view user,
                                  Tick now);
   std::optional<Excess> CheckStored(ByteOwner owner, std::string_view name, int64_t bytes);

@@ -181,27 +181,32 @@ void Rights::RequireOnMessage(const wire::StoredMessage& message, access::Action
 
 // --- a request ---
 
+void Rights::RequireOnNames(const RequestRule& rule, std::string_view topic,
+                            std::string_view group) {
+  using enum access::ResourceType;
+  const bool has_group = !rule.group_field.empty();
+  if (has_group) Require({kGroup, group, rule.actions});
+  if (rule.topic_field.empty()) return;
+  const bool is_reply =
+      rule.scope == Scope::kReply &&
+      topic == fmt::format("{}_{}", config_.cluster_name, wire::kReplyTopicPostfix) &&
+      KeepsDefaultRight(topic);
+  if (rule.scope == Scope::kLease && !topic.empty()) {
+    RequireUnlessOwnRetries(topic, rule.actions, group);
+  } else if (!is_reply && (!topic.empty() || !has_group)) {
+    // Without a topic the request is about its group alone.
+    Require({kTopic, topic, rule.actions}, group);
+  }
+}
+
 void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& request) {
   using enum access::ResourceType;
   const auto field = [&](std::string_view name) {
     return request.ext_fields.Find(name).value_or("");
   };
-  const bool has_group = !rule.group_field.empty();
-  const std::string_view group = has_group ? field(rule.group_field) : std::string_view();
-  if (has_group) Require({kGroup, group, rule.actions});
-  if (!rule.topic_field.empty()) {
-    const std::string_view topic = field(rule.topic_field);
-    const bool is_reply =
-        rule.scope == Scope::kReply &&
-        topic == fmt::format("{}_{}", config_.cluster_name, wire::kReplyTopicPostfix) &&
-        KeepsDefaultRight(topic);
-    if (rule.scope == Scope::kLease && !topic.empty()) {
-      RequireUnlessOwnRetries(topic, rule.actions, group);
-    } else if (!is_reply && (!topic.empty() || !has_group)) {
-      // Without a topic the request is about its group alone.
-      Require({kTopic, topic, rule.actions}, group);
-    }
-  }
+  const std::string_view group =
+      rule.group_field.empty() ? std::string_view() : field(rule.group_field);
+  RequireOnNames(rule, field(rule.topic_field), group);
   if (!rule.topic_list_field.empty()) {
     for (std::string_view list = field(rule.topic_list_field); !list.empty();) {
       Require({kTopic, TakePart(list, ';'), rule.actions}, group);
@@ -222,10 +227,9 @@ void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& re
     RequireOnLiteParents(rule.source_group_field.empty() ? group : field(rule.source_group_field),
                          rule.actions);
   }
-  // A consumer's retry keeps the properties of its message, but enters no light queue.
-  if (rule.actions == access::kPub && config_.has_light_queues() &&
-      !wire::IsRetryOrDlqTopic(field(rule.topic_field))) {
-    RequireOnLightQueues(request);
+  if (rule.actions == access::kPub) {
+    RequireOnLightQueues(field(rule.topic_field), field("i"), request.body.view());
+    RequireOnLightQueues(field(rule.topic_field), field("properties"), /*body=*/{});
   }
   if (rule.scope == Scope::kBody) RequireForBody(request, rule.actions);
   if (rule.scope == Scope::kCluster) Require({kCluster, config_.cluster_name, rule.actions});
@@ -233,17 +237,17 @@ void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& re
   if (rule.scope == Scope::kAllGroups) Require({kGroup, access::kEveryName, rule.actions});
 }
 
-// LITE-11. The body is read as a batch whatever the header says: a header has several ways to.
-void Rights::RequireOnLightQueues(const wire::RemotingCommand& send) {
-  const auto require = [&](std::string_view properties) {
-    for (const std::string& queue : wire::LightQueuesAskedFor("", properties, true)) {
+// The body is read as a batch whatever the header says: a header has several ways to.
+void Rights::RequireOnLightQueues(std::string_view topic, std::string_view properties, Slice body) {
+  // A consumer's retry keeps the properties of its message, but enters no light queue.
+  if (!config_.has_light_queues() || wire::IsRetryOrDlqTopic(topic)) return;
+  const auto require = [&](std::string_view of_message) {
+    for (const std::string& queue : wire::LightQueuesAskedFor("", of_message, true)) {
       if (!wire::IsLiteQueue(queue)) Require({access::ResourceType::kTopic, queue, access::kPub});
     }
   };
-  for (const std::string_view field : {"i", "properties"}) {
-    require(send.ext_fields.Find(field).value_or(""));
-  }
-  wire::BatchReader reader(send.body.view());
+  require(properties);
+  wire::BatchReader reader(body);
   while (const auto record = reader.Next().value_or(std::nullopt)) require(record->properties);
 }
 

@@ -21,6 +21,10 @@ class Rights {
       : config_(config), tables_(tables), user_(user), source_(source) {}
 
   void RequireFor(const RequestRule& rule, const wire::RemotingCommand& request);
+  // The part of RequireFor that depends only on the rule's `topic_field` and `group_field`.
+  void RequireOnNames(const RequestRule& rule, std::string_view topic, std::string_view group);
+  // LITE-11: the part of RequireFor that depends on the message of a send.
+  void RequireOnLightQueues(std::string_view topic, std::string_view properties, Slice body);
   // `group` is the consumer group that the request names, or empty (ACCESS-30).
   void Require(access::Need need, std::string_view group = {});
   // ACCESS-27.
@@ -35,7 +39,6 @@ class Rights {
 
  private:
   void RequireForBody(const wire::RemotingCommand& request, access::Actions actions);
-  void RequireOnLightQueues(const wire::RemotingCommand& send);
   void RequireOnLiteParents(std::string_view group, access::Actions actions);
   void RequireToSave(const wire::SubscriptionGroupConfig& group, access::Actions actions);
   template <typename Body>
