@@ -2,6 +2,7 @@
 
   tools/bench                     three rounds of both; prints a table
   tools/bench --only ours         without Java
+  tools/bench --clients java      only the rows with Apache's Java client
   tools/bench --rounds 1 --seconds 3
   tools/bench --deferred          transactions, and timed messages that are due at one moment
   tools/bench --groups 50         50 consumer groups with SQL filters, with a Filter Server or not
@@ -15,9 +16,10 @@
   tools/bench --pair              two replicas in controller mode beside three with DLedger
   tools/bench --peers --setups production --only ours --rounds 1 --perf FILE    profiles with perf
 
-The load is mqbench of build/release/bin: ASYNC_FLUSH, one producer, bodies of 1 KiB, 128 sends in
-flight, then one at a time, then everything is consumed. Servers are fresh in each round. The table
-shows the median of the rounds; what each round measured is printed while it runs. With --peers there
+The load is mqbench of build/release/bin, and then Apache's Java client: ASYNC_FLUSH, one producer,
+bodies of 1 KiB, 128 sends in flight, then one at a time, then everything is consumed. Servers are
+fresh in each round. The table shows the median of the rounds; what each round measured is printed
+while it runs. A load that fails gives no figure, and the command then fails too. With --peers there
 are more loads, and each product has the settings that suit it best.
 
 Needs a release build (cmake --build --preset release --target mqnamesrv mqbroker mqbench mqadmin),
@@ -60,6 +62,9 @@ def parse_options():
                         help="megabytes of bodies in a backlog (default: 2000)")
     parser.add_argument("--backlog-queues", type=int, default=4,
                         help="queues of our backlog's topic (default: 4)")
+    parser.add_argument("--clients", nargs="+", choices=("cpp", "java"),
+                        help="of the default comparison (default: both if Apache's servers are in "
+                             "it, else cpp)")
     parser.add_argument("--beside", type=pathlib.Path)
     parser.add_argument("--bin", type=pathlib.Path,
                         default=servers.ROOT / "build" / "release" / "bin")
@@ -75,6 +80,9 @@ def parse_options():
         parser.error("--only does not go with --security or --pair")
     if options.only not in (None, "ours", *(("nats", "kafka") if options.peers else ("java",))):
         parser.error(f"this comparison has no column {options.only}")
+    if options.clients and (options.peers or options.security or options.pair or options.deferred
+                            or options.groups):
+        parser.error("--clients goes only with the default comparison")
     if options.perf and (options.deferred or options.groups):
         parser.error("--perf does not go with --deferred or --groups")
     if options.beside and (options.only or options.pair or options.groups):

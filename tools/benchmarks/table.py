@@ -5,11 +5,12 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-RAW_FRAMES, LIBRARY, BATCHING = "raw", "C++", "C++ batching"
+RAW_FRAMES, LIBRARY, BATCHING, JAVA = "raw", "C++", "C++ batching", "Java"
 CLIENTS = {
     RAW_FRAMES: "mqbench --raw, which encodes a request once and bypasses the client library",
     LIBRARY: "our client library, with a request for each message",
     BATCHING: "our client library with auto_batch",
+    JAVA: "Apache's remoting client 5.5.0, with a request for each message",
 }
 
 
@@ -66,14 +67,17 @@ def cpu_row(key: str, what: str = "  server CPU", unit: str = "µs/message") -> 
     return Row(f"{key}.server_cpu_us", what, unit, 2, False)
 
 
+def client_cpu_row(key: str) -> Row:
+    return Row(f"{key}.client_cpu_us", "  load generator's CPU", "µs/message", 2, False)
+
+
 def latency_rows(key: str, *percentiles: str) -> list[Row]:
     return [Row(f"{key}.p{name.replace('.', '')}_us", f"  latency p{name}", "µs", 0, False)
             for name in percentiles]
 
 
 def rows_of_sends(key: str, what: str) -> list[Row]:
-    return [rate_row(key, what), cpu_row(key),
-            Row(f"{key}.client_cpu_us", "  load generator's CPU", "µs/message", 2, False),
+    return [rate_row(key, what), cpu_row(key), client_cpu_row(key),
             *latency_rows(key, "99", "99.9")]
 
 
