@@ -1,11 +1,16 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS src/base/version.h RMQ_VERSION REGEX "kVersion")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" RMQ_VERSION "${RMQ_VERSION}")
 include(cmake/clang.cmake)
 project(rocketmq-cpp VERSION ${RMQ_VERSION} LANGUAGES CXX)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
+if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16) OR
+   (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR "rocketmq-cpp needs g++ 16 or clang 22, or a later one, but ${CMAKE_CXX_COMPILER} "
+                      "has version ${CMAKE_CXX_COMPILER_VERSION}. Set CXX, and use a new build directory.")
+endif()
 
-option(RMQ_WARNINGS_AS_ERRORS "Treat the warnings of g++ 12 and clang 19 as errors" OFF)
+option(RMQ_WARNINGS_AS_ERRORS "Treat the warnings of g++ 16 and clang 22 as errors" OFF)
 option(RMQ_FUZZ "Build the fuzz targets with libFuzzer (clang only)" OFF)
 set(RMQ_SANITIZE "" CACHE STRING "Value for -fsanitize=, for instance address,undefined")
 option(RMQ_LIBCXX "Use clang's standard library; programs that need GoogleTest or protobuf can't be built then" OFF)
@@ -25,6 +30,7 @@ cmake_dependent_option(RMQ_TESTS "Build the tests and the simulator, which need 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and the scan would preprocess each source.
 if(RMQ_CLIENT_ONLY)
   set(CMAKE_POSITION_INDEPENDENT_CODE ON)  # It may become part of a shared library.
   set(CMAKE_UNITY_BUILD ON)

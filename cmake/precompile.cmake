@@ -27,7 +27,7 @@ function(rmq_add_gch kind)
 endfunction()
 
 if(RMQ_PRECOMPILE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # A source depends on the precompiled headers too. g++ 12 crashes on this flag without -MD.
+  # A source depends on the precompiled headers too. The flag is only valid beside -MD.
   string(APPEND CMAKE_DEPFILE_FLAGS_CXX " -fpch-deps")
   rmq_add_gch(product)
   if(RMQ_TESTS)

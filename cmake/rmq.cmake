@@ -19,7 +19,7 @@ if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   target_compile_options(rmq_options INTERFACE -fsigned-char)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 reports false positives of these inside its own standard library.
+  # g++ reports false positives of these inside its own standard library.
   target_compile_options(rmq_options INTERFACE
     -Wno-maybe-uninitialized -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread
     -Wno-array-bounds -Wno-dangling-pointer)
@@ -29,12 +29,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(rmq_options INTERFACE
       $<$<CONFIG:Release>:-mmemset-strategy=unrolled_loop:256:noalign,libcall:-1:noalign>)
   endif()
-else()
-  # libstdc++ 12 calls its own deprecated functions (std::stable_sort); g++ tells of ours.
-  target_compile_options(rmq_options INTERFACE -Wno-deprecated-declarations)
 endif()
 # Only with the compilers of CI. A warning that a later one adds must not stop a user's tools/test.
-if(RMQ_WARNINGS_AS_ERRORS AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 19)\\.")
+if(RMQ_WARNINGS_AS_ERRORS AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)\\.")
   target_compile_options(rmq_options INTERFACE -Werror)
 endif()
 if(NOT PROJECT_IS_TOP_LEVEL)

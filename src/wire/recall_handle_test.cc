@@ -44,11 +44,16 @@ TEST(RecallHandle, SurvivesItsText) {
 // MSG-54.
 TEST(RecallHandle, IsNotAnyText) {
   for (const std::string_view text : {
-           "", "=", "==", "A", "!!!!", "djEgb3JkZXJz",  // "v1 orders"
-           "djIgdCBiIDEgaWQ=",                          // "v2 t b 1 id"
-           "djEgdCBiIHggaWQ=",                          // "v1 t b x id"
-           "djEgdCBiIDEgaWQ==",                         // one too many
-           "djEgdCBiIDEg",                              // "v1 t b 1 "
+           "",
+           "=",
+           "==",
+           "A",
+           "!!!!",
+           "djEgb3JkZXJz",       // "v1 orders"
+           "djIgdCBiIDEgaWQ=",   // "v2 t b 1 id"
+           "djEgdCBiIHggaWQ=",   // "v1 t b x id"
+           "djEgdCBiIDEgaWQ==",  // one too many
+           "djEgdCBiIDEg",       // "v1 t b 1 "
        }) {
     EXPECT_THAT(RecallHandle::Parse(text).error().message(),
                 testing::HasSubstr("is not a recall handle"))

@@ -14,7 +14,7 @@ CLEAN_CODE = "double Half(int n) { return n / 2.0; }\n"
 FAULTY_CODE = "double Half(int n) { return 1.0 * (n / 2); }\n"
 
 
-@unittest.skipUnless(shutil.which("clang-tidy-19"), "clang-tidy-19 is missing")
+@unittest.skipUnless(shutil.which("clang-tidy-22"), "clang-tidy-22 is missing")
 class Cache(unittest.TestCase):
     def setUp(self) -> None:
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()

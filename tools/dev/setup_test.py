@@ -69,29 +69,29 @@ class Setup(MockSystem):
         self.assertCountEqual([name for name in installed if name not in UNVERSIONED], versioned)
 
     def test_debian_12_gets_the_listed_versions(self):
-        self.mock_apt(boost("1.74") + boost("1.81") + llvm(14) + llvm(19) + llvm(22))
-        self.assert_installs("build", boost("1.81") + llvm(19))
+        self.mock_apt(boost("1.74") + boost("1.81") + llvm(14) + llvm(22) + llvm(23))
+        self.assert_installs("build", boost("1.81") + llvm(22))
 
     def test_debian_13_gets_the_next_boost(self):
-        self.mock_apt(boost("1.88") + boost("1.83") + llvm(19))
-        self.assert_installs("run", [*boost("1.83"), "clang-19"])
+        self.mock_apt(boost("1.88") + boost("1.83") + llvm(22))
+        self.assert_installs("run", [*boost("1.83"), "clang-22"])
 
     def test_versions_compare_as_numbers(self):
-        self.mock_apt(boost("1.9") + boost("1.100") + llvm(9) + llvm(21) + llvm(20))
-        self.assert_installs("run", [*boost("1.100"), "clang-20"])
+        self.mock_apt(boost("1.9") + boost("1.100") + llvm(9) + llvm(24) + llvm(23))
+        self.assert_installs("run", [*boost("1.100"), "clang-23"])
 
     def test_an_installed_boost_is_completed_and_not_replaced(self):
         self.mock_apt(boost("1.83") + boost("1.88"), installed=["libboost1.88-dev"])
         self.assert_installs("run", boost("1.88"))
 
     def test_too_old_a_clang_is_left_out_and_causes_no_second_update(self):
-        self.mock_apt(boost("1.74") + boost("1.83") + llvm(18))
+        self.mock_apt(boost("1.74") + boost("1.83") + llvm(19))
         self.assert_installs("build", boost("1.83"))
-        self.assertIn("apt does not offer: clang-19", self.setup("build").stdout)
+        self.assertIn("apt does not offer: clang-22", self.setup("build").stdout)
         self.assertEqual((self.home / "calls").read_text(), "update\ninstall\n")
 
     def test_too_old_a_boost_is_named_and_nothing_is_installed(self):
-        self.mock_apt(boost("1.74") + llvm(19))
+        self.mock_apt(boost("1.74") + llvm(22))
         self.mock("c++")  # It finds that Boost's headers.
         done = self.setup("run")
         self.assertEqual(done.returncode, 1)
@@ -124,16 +124,16 @@ class Clang(MockSystem):
         return self.run_here(shutil.which("cmake"), f"-DRMQ_CLANG={how}", "-P", "choose.cmake")
 
     def test_the_oldest_that_suffices_is_chosen(self):
-        done = self.choose("required", {"clang++-18": "18.1.3", "clang++-20": "20.1.2",
-                                        "clang++": "21.1.0", "clang++-21": "21.1.0"})
-        self.assertEqual(done.stderr, "chose clang++-20\n")
+        done = self.choose("required", {"clang++-19": "19.1.7", "clang++-23": "23.1.2",
+                                        "clang++": "24.1.0", "clang++-24": "24.1.0"})
+        self.assertEqual(done.stderr, "chose clang++-23\n")
 
     def test_one_without_a_number_in_its_name_is_chosen(self):
-        self.assertEqual(self.choose("required", {"clang++": "19.1.7"}).stderr, "chose clang++\n")
+        self.assertEqual(self.choose("required", {"clang++": "22.1.8"}).stderr, "chose clang++\n")
 
     def test_too_old_a_one_fails_only_the_presets_that_require_clang(self):
-        self.assertEqual(self.choose("preferred", {"clang++": "18.1.3"}).stderr, "chose \n")
-        self.assertIn("needs clang 19 or later", self.choose("required", {}).stderr)
+        self.assertEqual(self.choose("preferred", {"clang++": "19.1.7"}).stderr, "chose \n")
+        self.assertIn("needs clang 22 or later", self.choose("required", {}).stderr)
 
 
 if __name__ == "__main__":
