@@ -322,6 +322,7 @@ Guard::Caller Guard::VerifiedCallerAt(const remoting::Connection& connection,
   if (check == nullptr || caller.level == Level::kOpen) return caller;
   Account* user = accounts_.Find(check->user_name());
   const bool is_current = user != nullptr && user->signature_check.get() == check;
+  RMQ_SOMETIMES("broker: a run has been verified by the executor that has read it", is_current);
   RMQ_SOMETIMES("broker: the users change while a verified run is on its way", !is_current);
   if (is_current && user->record.enabled) caller.user = user;
   return caller;
@@ -364,7 +365,6 @@ Guard::Senders Guard::Admit(remoting::Connection& connection, wire::RequestRun<V
   wire::RemotingCommand request;
   const auto admit = [&](const View& view) -> std::optional<Caller> {
     if (view.is_verified && verified.user != nullptr && AdmitVerified(verified, view, granted)) {
-      RMQ_REACHED("broker: a signed request is admitted without a second decoding");
       return verified;
     }
     wire::DecodeFrameInto(run.Share(view.frame), request).value();
