@@ -9,7 +9,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LISTED = re.findall(r"^[a-z][^\s{]*(?=\s)", (ROOT / "tools/packages.txt").read_text(), re.M)
-UNVERSIONED = [name for name in LISTED if not name.endswith("-19")]
+UNVERSIONED = [name for name in LISTED if not name.endswith("-22")]
 
 
 def boost(version):
