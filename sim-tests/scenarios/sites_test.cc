@@ -335,6 +335,42 @@ SIM_TEST(DLedgerSites, ASlowSiteKeepsNoFileAtTheHomeAndCopiesAnew) {
   EXPECT_EQ(s.AwaitComplete(), master);
 }
 
+// Fills some files of the master's log, and lets retention remove all but the last.
+void ExpireOldFiles(Context& ctx, TwoSites& s, int master) {
+  s.SleepFor(seconds(70));
+  s.SendMany(master, "filler", 600);
+  const auto keep_hours = [&](int hours) {
+    const std::string line = fmt::format("fileReservedTime={}", hours);
+    UpdateBrokerConfig(ctx, s.client(), s.group().broker_at(master), line).value();
+  };
+  keep_hours(0);
+  s.SleepFor(seconds(30));
+  ExpireMessages(ctx, s.client(), s.group().broker_at(master)).value();
+  s.SleepFor(seconds(30));
+  keep_hours(72);
+}
+
+// HA-27, seed 9111429. All that the far site has was at the home too, and has expired there.
+SIM_TEST(ControllerSites, AFarSiteThatReturnsAfterRetentionSavesNothing) {
+  TwoSites s(ctx, sim, GroupMode::kController);
+  const int master = s.Begin();
+  s.SendMany(master, "copied", 1);
+  s.SleepFor(seconds(2));
+  s.Part();
+  const int slave = master == 0 ? 1 : 0;
+  s.group().Kill(slave);  // Each change of the in-sync set begins an epoch.
+  s.SleepFor(seconds(5));
+  s.group().Start(slave);
+  ExpireOldFiles(ctx, s, master);
+  s.group().Kill(slave);
+  s.SleepFor(seconds(5));
+  s.group().Start(slave);
+  s.Join();
+  s.AwaitComplete();
+  EXPECT_THAT(s.Mqadmin("listRecoverable -c sim"),
+              AllOf(StartsWith("exit 0: "), testing::Not(HasSubstr("SAVED_RECORDS"))));
+}
+
 // SITE-14. The new home has elected again, and has dropped the epoch that it shared with the old
 // one.
 SIM_TEST(ControllerSites, AnOldHomeThatReturnsAfterRetentionStillSavesItsMessages) {
@@ -345,18 +381,15 @@ SIM_TEST(ControllerSites, AnOldHomeThatReturnsAfterRetentionStillSavesItsMessage
   s.Kill("east");
   EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
   const int master = s.AwaitMaster(1);
-  s.SleepFor(seconds(70));
-  s.SendMany(master, "west", 600);
-  const auto keep_hours = [&](int hours) {
-    const std::string line = fmt::format("fileReservedTime={}", hours);
-    UpdateBrokerConfig(ctx, s.client(), s.group().broker_at(master), line).value();
-  };
-  keep_hours(0);
-  s.SleepFor(seconds(30));
-  ExpireMessages(ctx, s.client(), s.group().broker_at(master)).value();
-  s.SleepFor(seconds(30));
-  keep_hours(72);
-  s.group().Kill(master == 2 ? 3 : 2);
+  const int slave = master == 2 ? 3 : 2;
+  while (s.group().NoteOf(master).epochs.size() <= ha::kMostExpiredEpochs + 2) {
+    s.group().Kill(slave);
+    s.SleepFor(seconds(5));
+    s.group().Start(slave);
+    s.SleepFor(seconds(10));
+  }
+  ExpireOldFiles(ctx, s, master);
+  s.group().Kill(slave);
   s.SleepFor(seconds(3));
   ASSERT_GT(s.group().NoteOf(master).epochs.front().term, s.group().NoteOf(old_master).term);
   s.Join();

@@ -35,8 +35,8 @@ const raft::Configuration* LastConfiguration(const std::vector<Epoch>& epochs) {
   return found == epochs.rend() ? nullptr : &*found->configuration;
 }
 
-void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin) {
-  while (epochs.size() > 1 && epochs[1].begin < begin) {
+void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin, size_t kept_count) {
+  while (epochs.size() > kept_count + 1 && epochs[kept_count + 1].begin < begin) {
     if (!epochs[1].configuration.has_value()) {
       epochs[1].configuration = std::move(epochs[0].configuration);
     }

@@ -74,9 +74,11 @@ raft::LogEnd EndOfRecords(const std::vector<Epoch>& epochs, int64_t end);
 
 // Returns null if no epoch has a configuration.
 const raft::Configuration* LastConfiguration(const std::vector<Epoch>& epochs);
-// Removes the epochs that end before `begin`. The first remaining epoch inherits their
-// configuration unless it has its own.
-void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin);
+// HA-27. They tell a member that was away for long that its records have expired, and are not lost.
+inline constexpr size_t kMostExpiredEpochs = 32;
+// Removes the epochs that end before `begin`, except the last `kept_count` of them. The first
+// remaining epoch inherits their configuration unless it has its own.
+void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin, size_t kept_count);
 
 struct History {
   std::vector<Epoch> epochs;  // oldest first

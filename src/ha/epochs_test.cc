@@ -41,10 +41,19 @@ TEST(Epochs, AConfigurationOutlivesTheEpochThatSetIt) {
   std::vector<Epoch> epochs = {kFirst, kSecond};
   epochs[0].configuration = raft::Configuration::Initial({{.id = "n0"}});
   const History before{.epochs = epochs, .end = 200};
-  DropEpochsBefore(epochs, 100);
+  DropEpochsBefore(epochs, 100, /*kept_count=*/0);
   ASSERT_EQ(epochs.size(), 1U);
   EXPECT_EQ(*LastConfiguration(epochs), before.epochs[0].configuration);
   EXPECT_EQ(FindCommonPrefix(before, {.epochs = epochs, .end = 200}), (CommonPrefix{2, 200}));
+}
+
+// HA-27.
+TEST(Epochs, TheLastExpiredOnesAreKept) {
+  std::vector<Epoch> epochs = {kFirst, kSecond, kRival};
+  DropEpochsBefore(epochs, 101, /*kept_count=*/2);
+  EXPECT_EQ(epochs, (std::vector{kFirst, kSecond, kRival}));
+  DropEpochsBefore(epochs, 101, /*kept_count=*/1);
+  EXPECT_EQ(epochs, (std::vector{kSecond, kRival}));
 }
 
 TEST(DLedgerPeers, AreWrittenAsTheyAreRead) {
