@@ -21,6 +21,11 @@ constexpr minutes kAbsenceWarningInterval{1};
 constexpr seconds kTakeoverCheckInterval{5};
 
 // SITE-18: a master that is cut off from the other site may still reach one of its NameServers.
+// Unlike IsFar, this also holds in the middle of a switch.
+bool IsAtOtherSite(const Node& node, const RosterEntry& member) {
+  return !node.options.zone.empty() && member.site != node.options.zone;
+}
+
 void LookForTakeover(Context& ctx, Node& node) {
   const int64_t registered = node.host.RegisteredTerm(ctx);
   if (raft::GenerationOf(registered) <= raft::GenerationOf(node.state.term)) return;
@@ -44,10 +49,10 @@ void ReplicaWatch::Run(Context& ctx) {
     LogDifferences(ctx.Now());
     node_.ChooseLogFormat(mode_.ExpectedReplicas());
     for (const RosterEntry& member : mode_.ExpectedReplicas()) {
-      if (node_.leads && IsFar(node_, member)) MeasureLag(ctx, member);
+      if (node_.leads && IsAtOtherSite(node_, member)) MeasureLag(ctx, member);
     }
     const auto is_elsewhere = [&](const Missing& missing) {
-      return !node_.options.zone.empty() && missing.member.site != node_.options.zone;
+      return IsAtOtherSite(node_, missing.member);
     };
     if (ctx.Now() >= next_takeover_check &&
         std::ranges::any_of(FindMissing(ctx.Now()), is_elsewhere)) {
