@@ -106,10 +106,11 @@ Result<void> RecoveryCheck::CheckIsReported(Context& ctx, const Runbook& runbook
   RMQ_TRY(const auto list, List(ctx, masters_.at(broker)));
   int64_t listed = 0;
   bool is_purged = false;
+  // RECOVER-2. The ledger has one send in flight at each site of a replica group.
+  const int64_t in_flight = runbook.shape().has_sites() ? 2 : 1;
   for (const wire::Recoverable& item : list.items) {
     listed += CountOfLedger(item);
-    // RECOVER-2. The ledger has one send in flight at each broker.
-    if (item.kind != wire::kChangedOffsetsKind && item.topic == kLedgerName) ++listed;
+    if (item.kind != wire::kChangedOffsetsKind && item.topic == kLedgerName) listed += in_flight;
     is_purged |= item.kind == wire::kPurgedTopicKind && item.topic == kLedgerName;
   }
   if (listed < std::ssize(hidden)) {
@@ -128,6 +129,11 @@ Result<void> RecoveryCheck::CheckIsReported(Context& ctx, const Runbook& runbook
 // Each call repeats the requests of the last one, which must change nothing.
 Result<void> RecoveryCheck::RecoverAll(Context& ctx, int node) {
   RMQ_TRY(const auto list, List(ctx, node));
+  // Saved records that are recovered while their topic is deleted come back with that topic.
+  int64_t saved_count = 0;
+  for (const wire::Recoverable& item : list.items) {
+    if (item.kind == wire::kSavedRecordsKind) saved_count += CountOfLedger(item);
+  }
   Result<void> all;
   for (const wire::Recoverable& item : list.items) {
     const bool has_messages = item.kind == wire::kSavedRecordsKind ||
@@ -137,7 +143,8 @@ Result<void> RecoveryCheck::RecoverAll(Context& ctx, int node) {
     // that have become due while the topic was deleted.
     constexpr int64_t kMostInFlight = 10;
     const int64_t unlisted =
-        kMostInFlight + (item.kind == wire::kDeletedTopicKind ? ledger_.waiting_count() : 0);
+        kMostInFlight +
+        (item.kind == wire::kDeletedTopicKind ? ledger_.waiting_count() + saved_count : 0);
     if (item.kind != wire::kSavedRecordsKind &&
         item.delivered_count > CountOfLedger(item) + unlisted) {
       cluster_.oracle().Report(
