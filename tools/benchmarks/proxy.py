@@ -99,8 +99,9 @@ def running_java(command: list[str], environment: Mapping[str, str]) -> Iterator
 
 
 def cpu_seconds(pid: int) -> float:
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    """Of all its threads. The figures of /proc/PID/stat would be rounded to 10 ms."""
+    process_clock = ~pid << 3 | 2  # as clock_getcpuclockid makes it
+    return time.clock_gettime(process_clock)
 
 
 def rss_mb(pid: int) -> float:
@@ -195,7 +196,8 @@ def main() -> None:
     figures: dict[str, Figures] = {kind: {} for kind in kinds if options.only in (None, kind)}
     try:
         suites.GRPC_JAVA.build()
-        suites.APACHE_PROXY.build()
+        if "java" in figures:
+            suites.APACHE_PROXY.build()
         for name in options.names or loads:
             for kind, found in figures.items():
                 binaries = options.beside if kind == "other" else options.bin
