@@ -12,14 +12,6 @@ namespace {
 
 constexpr size_t kFixedSize = 2 + 1 + 2 + 4 + 4;
 
-// The codes of the POP family do not fit the header's 16 bits and arrive cut off. No other request
-// has such a number, so the full code can be restored. WIRE-9.
-int32_t RestoreRequestCode(int32_t code) {
-  const bool pop = code >= 3442 && code <= 3448;
-  const bool lite = code >= 3462 && code <= 3471;
-  return pop || lite || code == 3543 ? code + 0x30000 : code;
-}
-
 Result<void> DecodeFields(const Bytes& frame, ExtFields::Piece all, ExtFields& fields) {
   BinaryReader reader(frame.data(), all.at, all.at + all.size);
   for (size_t count = 0; !reader.done(); ++count) {

@@ -247,7 +247,7 @@ template <typename View>
                                           UsualFields& usual) {
   const std::byte* const base = AsBytes(header).data();
   BinaryReader reader(base, 0, header.size());
-  request.code = static_cast<RequestCode>(reader.Read<int16_t>());
+  request.code = static_cast<RequestCode>(RestoreRequestCode(reader.Read<int16_t>()));
   reader.Read<uint8_t>();  // language
   reader.Read<int16_t>();  // version
   request.opaque = reader.Read<int32_t>();
@@ -382,8 +382,9 @@ bool FrameDecoder<View>::HasItsCode(Slice frame) {
   const std::string_view header = HeaderOfFrame(frame);
   if (header.size() > kLongestHeaderInPlace) return false;
   if (HasHeaderType(frame, HeaderType::kRocketmq)) {
-    return header.size() >= 2 && FieldsOfView<View>::IsCode(static_cast<RequestCode>(
-                                     LoadBigEndian<int16_t>(AsBytes(header).data())));
+    return header.size() >= 2 &&
+           FieldsOfView<View>::IsCode(static_cast<RequestCode>(
+               RestoreRequestCode(LoadBigEndian<int16_t>(AsBytes(header).data()))));
   }
   CompactText json{.at = header.data(), .end = header.data() + header.size()};
   return HasHeaderType(frame, HeaderType::kJson) && json.Pass(kJsonBeginning) &&

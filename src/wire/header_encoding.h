@@ -18,6 +18,14 @@ inline uint32_t HeaderLength(const std::byte* frame) {
   return LoadBigEndian<uint32_t>(frame + kLengthWordSize) & kHeaderLengthMask;
 }
 
+// The codes of the POP family do not fit the 16 bits of a binary header, and arrive cut off. No
+// other request has such a number, so the full code can be restored. WIRE-9.
+constexpr int32_t RestoreRequestCode(int32_t code) {
+  const bool pop = code >= 3442 && code <= 3448;
+  const bool lite = code >= 3462 && code <= 3471;
+  return pop || lite || code == 3543 ? code + 0x30000 : code;
+}
+
 inline void StoreFramePrefix(std::byte* frame, HeaderType type, size_t header_size,
                              size_t body_size) {
   const size_t total = kFramePrefixSize - kLengthWordSize + header_size + body_size;

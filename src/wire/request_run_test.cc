@@ -186,6 +186,11 @@ TEST(AckRun, AgreesWithTheGeneralDecoderAfterAnyChangeOfOneByte) {
   EXPECT_GT(ExpectSameAfterAnyChangeOfOneByte<Ack>(FrameWithHeader(kHeaderOfAnAck, "")), 250);
 }
 
+// WIRE-9. A proxy sends its acks so.
+TEST(AckRun, TakesBinaryHeadersWhoseCodeIsCutOff) {
+  EXPECT_GT(ExpectSameAfterAnyChangeOfOneByte<Ack>(BinarySendFrame(kHeaderOfAnAck)), 100);
+}
+
 RC_GTEST_PROP(SendAnswers, WritesTheFrameOfTheCommand,
               (int64_t offset, int64_t queue_offset, int32_t opaque, int32_t queue_id)) {
   const auto region = *rc::gen::arbitrary<std::string>();
