@@ -27,12 +27,19 @@ constexpr int64_t kResetBurst = 5000;
 constexpr int64_t kResetsPerWatch = 1000;
 constexpr std::string_view kGrpcContentType = "application/grpc";
 constexpr std::string_view kGzipEncoding = "gzip";
+constexpr size_t kUsualHeaderText = 160;
 
-nghttp2_nv Field(std::string_view name, std::string_view value) {
+nghttp2_nv Field(std::string_view name, std::string_view value,
+                 uint8_t flags = NGHTTP2_NV_FLAG_NONE) {
   const auto bytes = [](std::string_view text) {
     return reinterpret_cast<uint8_t*>(const_cast<char*>(text.data()));
   };
-  return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
+  return {bytes(name), bytes(value), name.size(), value.size(), flags};
+}
+
+// nghttp2 does not copy it. REQUIRES: both have static storage, and `name` is in lower case.
+nghttp2_nv StaticField(std::string_view name, std::string_view value) {
+  return Field(name, value, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE);
 }
 
 std::string_view TextOf(const uint8_t* data, size_t size) {
@@ -59,7 +66,8 @@ struct Session::Callbacks {
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;
     auto call = std::make_shared<Call>(self, frame->hd.stream_id);
     call->awaited_since_ = self.executor_.Now();
-    self.calls_.emplace(frame->hd.stream_id, std::move(call));
+    self.recent_ =
+        self.calls_.emplace_hint(self.calls_.end(), frame->hd.stream_id, std::move(call));
     return 0;
   }
 
@@ -67,12 +75,10 @@ struct Session::Callbacks {
                     size_t name_size, const uint8_t* value, size_t value_size, uint8_t,
                     void* session) {
     Session& self = Of(session);
-    // A request has about 20 headers, and its call is the newest.
-    const int32_t id = frame->hd.stream_id;
-    const bool is_newest = !self.calls_.empty() && self.calls_.rbegin()->first == id;
-    Call* const call = is_newest ? self.calls_.rbegin()->second.get() : self.Find(id).get();
-    const bool fits = call == nullptr ||
-                      self.TakeHeader(*call, TextOf(name, name_size), TextOf(value, value_size));
+    const auto call = self.Locate(frame->hd.stream_id);
+    const bool fits =
+        call == self.calls_.end() ||
+        self.TakeHeader(*call->second, TextOf(name, name_size), TextOf(value, value_size));
     return fits ? 0 : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   }
 
@@ -198,15 +204,27 @@ Call::Call(Session& session, int32_t id)
       session_id_(session.id_),
       budget_(session.options_.budget),
       id_(id),
-      began_(session.executor_.Now()) {}
+      began_(session.executor_.Now()),
+      kept_names_(session.options_.kept_headers) {}
 
 Call::~Call() {
   budget_->used -= charged_bytes_;
 }
 
 std::string_view Call::Header(std::string_view name) const {
-  const auto found = std::ranges::find(headers_, name, [](const auto& kept) { return kept.first; });
-  return found == headers_.end() ? std::string_view() : found->second;
+  const auto kept = std::ranges::find(kept_names_, name);
+  if (kept == kept_names_.end()) return {};
+  return TextAt(kept_[kept - kept_names_.begin()].value_or(Range()));
+}
+
+// REQUIRES: all kept texts have no more than kMostHeaderBytes together.
+Call::Range Call::Keep(std::string_view value) {
+  static_assert(kMostHeaderBytes <= UINT16_MAX);
+  if (header_text_.empty()) header_text_.reserve(kUsualHeaderText);
+  const Range range{static_cast<uint16_t>(header_text_.size()),
+                    static_cast<uint16_t>(value.size())};
+  header_text_ += value;
+  return range;
 }
 
 Endpoint Call::peer() const {
@@ -231,8 +249,9 @@ void Call::Respond() {
     nghttp2_session_resume_data(session_->codec_, id_);
     return;
   }
-  const std::array headers = {Field(":status", "200"), Field("content-type", kGrpcContentType),
-                              Field("grpc-accept-encoding", kGzipEncoding)};
+  const std::array headers = {StaticField(":status", "200"),
+                              StaticField("content-type", kGrpcContentType),
+                              StaticField("grpc-accept-encoding", kGzipEncoding)};
   const size_t count = headers.size() - (encoding_ == Encoding::kIdentity ? 1 : 0);
   const nghttp2_data_provider output{.read_callback = Session::Callbacks::Output};
   nghttp2_submit_response(session_->codec_, id_, headers.data(), count, &output);
@@ -256,7 +275,7 @@ void Call::Finish(GrpcStatus status, std::string_view message) {
   if (finished()) return;
   finishing_ = true;
   status_ = status;
-  status_message_ = EscapeGrpcMessage(message);
+  if (!message.empty()) status_message_ = EscapeGrpcMessage(message);
   if (session_->role_ == Session::Role::kServer) session_->StopReceiving(*this);
   if (responded_) return Respond();
   const fmt::format_int number(static_cast<int>(status));
@@ -305,6 +324,7 @@ Session::~Session() {
 std::shared_ptr<Session> Session::Start(runtime::Executor& executor, Role role,
                                         std::unique_ptr<runtime::Stream> stream,
                                         CallHandler& handler, const SessionOptions& options) {
+  RMQ_ASSERT(options.kept_headers.size() <= kMostKeptHeaders);
   std::shared_ptr<Session> self(new Session(executor, role, std::move(stream), handler, options));
   self->codec_ = Callbacks::MakeCodec(*self);
   const std::array<nghttp2_settings_entry, 4> settings = {
@@ -336,7 +356,7 @@ Result<CallPtr> Session::Open(std::string_view path, Headers headers) {
       nghttp2_submit_request(codec_, nullptr, fields.data(), fields.size(), &output, nullptr);
   if (id < 0) return Fail(ErrorCode::kClosed, nghttp2_strerror(id));
   auto call = std::make_shared<Call>(*this, id);
-  call->path_ = path;
+  call->path_ = call->Keep(path);
   call->responded_ = true;
   calls_.emplace(id, call);
   ScheduleFlush();
@@ -370,7 +390,8 @@ void Session::End(const CallPtr& call) {
   unsent_bytes_ -= unsent;
   call->budget_->used -= unsent;
   call->session_ = nullptr;
-  calls_.erase(call->id_);
+  calls_.erase(Locate(call->id_));
+  recent_ = calls_.end();
   has_cut_a_call_ |= !call->end_sent_;
   if (!unadmitted_.empty()) ScheduleFlush();
   handler_.CallEnded(*call, call->end_sent_);
@@ -405,8 +426,14 @@ size_t Session::BufferedBytes() const {
 
 // --- receiving ---
 
-CallPtr Session::Find(int32_t id) const {
-  const auto found = calls_.find(id);
+// nghttp2 makes several callbacks in a row for one stream, and about 20 for its headers.
+Session::Calls::iterator Session::Locate(int32_t id) {
+  if (recent_ == calls_.end() || recent_->first != id) recent_ = calls_.find(id);
+  return recent_;
+}
+
+CallPtr Session::Find(int32_t id) {
+  const auto found = Locate(id);
   return found == calls_.end() ? nullptr : found->second;
 }
 
@@ -454,10 +481,11 @@ bool Session::TakeHeader(Call& call, std::string_view name, std::string_view val
     return true;
   }
   if (name == ":path") {
-    call.path_ = value;
+    call.path_ = call.Keep(value);
   } else if (const auto kept = std::ranges::find(options_.kept_headers, name);
              kept != options_.kept_headers.end()) {
-    call.headers_.emplace_back(*kept, value);
+    std::optional<Call::Range>& first = call.kept_[kept - options_.kept_headers.begin()];
+    if (!first.has_value()) first = call.Keep(value);
   } else {
     return true;
   }
@@ -482,52 +510,70 @@ void Session::Begin(const CallPtr& call) {
 void Session::TakeData(const CallPtr& call, std::string_view data) {
   if (role_ == Role::kServer && call->finishing_) return;
   if (call->awaited_since_ == kNever) call->awaited_since_ = executor_.Now();
-  call->inbox_ += data;
   call->charged_bytes_ += data.size();
   call->budget_->used += data.size();
   call->withheld_bytes_ += data.size();
   withheld_bytes_ += data.size();
   if (call->budget_->spent()) return Refuse(*call, GrpcStatus::kResourceExhausted, "out of memory");
-  Deliver(call);
+  Deliver(call, data);
   if (call->linked() && withheld_bytes_ > options_.max_admitted_bytes) {
     Refuse(*call, GrpcStatus::kResourceExhausted, "too many requests wait on this connection");
   }
 }
 
-// Hands the whole messages of the inbox on, and then the peer's end.
-void Session::Deliver(const CallPtr& call) {
-  const auto receives = [&] {
-    return call->session_ != nullptr && (role_ == Role::kClient || !call->finishing_);
-  };
-  while (receives() && call->inbox_.size() >= kMessagePrefixSize) {
-    const size_t size = LoadBigEndian<uint32_t>(AsBytes(call->inbox_).data() + 1);
-    const size_t whole = kMessagePrefixSize + size;
-    const std::optional<size_t> counted = SizeToAdmit(*call, size);
-    if (!counted.has_value()) return;
-    if (!call->admitted_ && !Admit(*call, kMessagePrefixSize + *counted)) return;
+bool Session::Receives(const Call& call) const {
+  return call.session_ != nullptr && (role_ == Role::kClient || !call.finishing_);
+}
+
+// Hands the whole messages of the inbox and of `data` on, and then the peer's end. A message that
+// has come in one piece is not copied.
+void Session::Deliver(const CallPtr& call, std::string_view data) {
+  std::string held = std::exchange(call->inbox_, {});
+  if (!held.empty()) data = held.append(data);
+  const bool goes_on = DeliverMessages(call, data);
+  if (!Receives(*call)) return;
+  if (!data.empty())
+    call->inbox_ = data.size() == held.size() ? std::move(held) : std::string(data);
+  if (!goes_on || !call->peer_finished_) return;
+  if (call->inbox_.empty()) return handler_.PeerFinished(call);
+  Refuse(*call, GrpcStatus::kInternal, "the stream ends inside a message");
+}
+
+// Leaves in `data` what has to be kept. False: a message waits for its admission, or is refused.
+bool Session::DeliverMessages(const CallPtr& call, std::string_view& data) {
+  while (Receives(*call) && data.size() >= kMessagePrefixSize) {
+    const size_t size = LoadBigEndian<uint32_t>(AsBytes(data).data() + 1);
+    const std::optional<size_t> counted = SizeToAdmit(*call, data, size);
+    if (!counted.has_value()) {
+      data = {};
+      return false;
+    }
+    if (!call->admitted_ && !Admit(*call, kMessagePrefixSize + *counted)) return false;
     OpenWindow(*call);
-    if (call->inbox_.size() < whole) break;
-    const std::string received = std::exchange(call->inbox_, call->inbox_.substr(whole));
+    if (data.size() < kMessagePrefixSize + size) break;
+    const bool is_packed = data.front() != 0;
+    std::string_view message = data.substr(kMessagePrefixSize, size);
+    data.remove_prefix(kMessagePrefixSize + size);
     call->admitted_ = false;
-    call->awaited_since_ = call->inbox_.empty() ? kNever : executor_.Now();
-    std::string_view message = std::string_view(received).substr(kMessagePrefixSize, size);
+    call->awaited_since_ = data.empty() ? kNever : executor_.Now();
     std::optional<std::string> unpacked;
-    if (received.front() != 0) {
+    if (is_packed) {
       unpacked = Unpack(*call, message);
-      if (!unpacked.has_value()) return;
+      if (!unpacked.has_value()) {
+        data = {};
+        return false;
+      }
       message = *unpacked;
     }
     ++call->message_count_;
     handler_.MessageArrived(call, message);
   }
-  if (!receives() || !call->peer_finished_) return;
-  if (call->inbox_.empty()) return handler_.PeerFinished(call);
-  Refuse(*call, GrpcStatus::kInternal, "the stream ends inside a message");
+  return true;
 }
 
-// What the first message of the inbox counts as, if its prefix says `size`. Empty: it is refused.
-std::optional<size_t> Session::SizeToAdmit(Call& call, size_t size) {
-  const bool is_packed = call.inbox_.front() != 0;
+// What the first message of `data` counts as, if its prefix says `size`. Empty: it is refused.
+std::optional<size_t> Session::SizeToAdmit(Call& call, std::string_view data, size_t size) {
+  const bool is_packed = data.front() != 0;
   if (is_packed && call.encoding_ != Call::Encoding::kGzip) {
     Refuse(call,
            call.encoding_ == Call::Encoding::kUnknown ? GrpcStatus::kUnimplemented
@@ -535,7 +581,7 @@ std::optional<size_t> Session::SizeToAdmit(Call& call, size_t size) {
            "the message is compressed, and grpc-encoding is not gzip");
     return std::nullopt;
   }
-  const std::string_view arrived = std::string_view(call.inbox_).substr(kMessagePrefixSize, size);
+  const std::string_view arrived = data.substr(kMessagePrefixSize, size);
   const bool is_whole = arrived.size() == size;
   if (is_packed && is_whole) size = std::max(size, ClaimedSizeOfGzip(arrived));
   if (size > options_.max_message_bytes) {

@@ -42,6 +42,8 @@ struct Budget {
 // session's memory. A Session copies each frame out at once, so those of a server share one.
 using FrameBuffer = std::array<std::byte, (16 << 10) + 10>;
 
+inline constexpr size_t kMostKeptHeaders = 8;
+
 // Sessions that share these belong to one executor.
 struct SessionOptions {
   size_t max_message_bytes = 8 << 20;
@@ -61,7 +63,7 @@ class Call : public ListNode {
   Call(Session& session, int32_t id);
   ~Call();
 
-  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] std::string_view path() const { return TextAt(path_); }
   // Empty if the peer has not sent it. REQUIRES: it is one of the kept headers.
   [[nodiscard]] std::string_view Header(std::string_view name) const;
   // By the client's grpc-timeout; kNever without one.
@@ -98,6 +100,14 @@ class Call : public ListNode {
  private:
   friend class Session;
   enum class Encoding : uint8_t { kIdentity, kGzip, kUnknown };
+  struct Range {  // of header_text_
+    uint16_t at = 0;
+    uint16_t size = 0;
+  };
+  Range Keep(std::string_view value);
+  [[nodiscard]] std::string_view TextAt(Range range) const {
+    return {header_text_.data() + range.at, range.size};
+  }
   void Respond();
 
   Session* session_;  // null once the stream is gone
@@ -106,16 +116,18 @@ class Call : public ListNode {
   int32_t id_;
   const Tick began_;
   int32_t answer_code_ = 0;
-  std::string path_;
-  std::vector<std::pair<std::string_view, std::string>> headers_;
+  const std::span<const std::string_view> kept_names_;
+  std::string header_text_;  // the path, and the values of the kept headers
+  Range path_;
+  std::array<std::optional<Range>, kMostKeptHeaders> kept_;  // in the order of kept_names_
   size_t header_bytes_ = 0;
   Tick deadline_ = kNever;
   Tick awaited_since_ = kNever;  // of the message that is not whole yet
   bool is_grpc_ = false;
   Encoding encoding_ = Encoding::kIdentity;  // of the peer's compressed messages
 
-  std::string inbox_;
-  bool admitted_ = false;      // the message at the start of inbox_
+  std::string inbox_;          // what has arrived and can't be delivered yet
+  bool admitted_ = false;      // the next message
   size_t admitted_bytes_ = 0;  // of that message, or else of the one before
   size_t withheld_bytes_ = 0;  // received, and not yet given back to the stream's window
   size_t charged_bytes_ = 0;   // in the budget
@@ -190,13 +202,18 @@ class Session : public std::enable_shared_from_this<Session> {
   Session(runtime::Executor& executor, Role role, std::unique_ptr<runtime::Stream> stream,
           CallHandler& handler, const SessionOptions& options);
 
-  CallPtr Find(int32_t id) const;
+  using Calls = std::map<int32_t, CallPtr>;
+
+  Calls::iterator Locate(int32_t id);
+  CallPtr Find(int32_t id);
   void Read();
   bool TakeHeader(Call& call, std::string_view name, std::string_view value);
   void Begin(const CallPtr& call);
   void TakeData(const CallPtr& call, std::string_view data);
-  void Deliver(const CallPtr& call);
-  std::optional<size_t> SizeToAdmit(Call& call, size_t size);
+  [[nodiscard]] bool Receives(const Call& call) const;
+  void Deliver(const CallPtr& call, std::string_view data = {});
+  bool DeliverMessages(const CallPtr& call, std::string_view& data);
+  std::optional<size_t> SizeToAdmit(Call& call, std::string_view data, size_t size);
   std::optional<std::string> Unpack(Call& call, std::string_view packed);
   bool Admit(Call& call, size_t size);
   void AdmitWaiting();
@@ -220,8 +237,9 @@ class Session : public std::enable_shared_from_this<Session> {
   const SessionOptions& options_;
   const std::shared_ptr<FrameBuffer> frame_buffer_;
   nghttp2_session* codec_ = nullptr;
-  std::map<int32_t, CallPtr> calls_;
-  IntrusiveList<Call> unadmitted_;  // in the order in which their messages began
+  Calls calls_;
+  Calls::iterator recent_ = calls_.end();  // what Locate has found last
+  IntrusiveList<Call> unadmitted_;         // in the order in which their messages began
   size_t admitted_bytes_ = 0;
   size_t withheld_bytes_ = 0;
   size_t unsent_bytes_ = 0;  // in the calls' outboxes
