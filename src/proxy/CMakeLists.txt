@@ -8,6 +8,7 @@ rmq_library(NAME proxy
   SRCS
     acks.cc
     brokers.cc
+    calls.cc
     catalog.cc
     clients.cc
     delivery.cc

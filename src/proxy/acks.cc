@@ -2,8 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
+#include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/assert.h"
 #include "client/consumer/pop_call.h"
@@ -15,6 +16,7 @@ namespace rmq::proxy {
 namespace {
 
 constexpr int kMostEntriesOfAnAck = 1024;
+constexpr size_t kBytesOfAnAckResponse = 768;  // with one entry
 
 Outcome<wire::ReceiptHandle> ReadHandle(std::string_view text) {
   Result<wire::ReceiptHandle> handle = wire::ReceiptHandle::Parse(text);
@@ -22,27 +24,32 @@ Outcome<wire::ReceiptHandle> ReadHandle(std::string_view text) {
   return Refuse(v2::INVALID_RECEIPT_HANDLE, handle.error().message());
 }
 
-// Checks the names, and makes the topic's brokers known. A topic that can't be looked up is no
-// reason to refuse: the broker judges the handle.
-Outcome<void> PrepareForHandles(Context& ctx, const Parts& parts, const v2::Resource& group,
-                                const v2::Resource& topic) {
-  RMQ_TRY(CheckGroup(group));
-  RMQ_TRY(CheckTopic(topic));
-  const Result<client::RoutePtr> route = parts.brokers.routes().Get(ctx, topic.name());
+// Makes the topic's brokers known. A topic that can't be looked up is no reason to refuse: the
+// broker judges the handle.
+Outcome<void> LookUpBrokers(Context& ctx, const Parts& parts, const std::string& topic) {
+  const Result<client::RoutePtr> route = parts.brokers.routes().Get(ctx, topic);
   if (route.has_value()) return {};
   if (route.error().code() != ErrorCode::kNotFound)
     return std::unexpected(RefusalOf(route.error()));
   if (!parts.brokers.routes().brokers().empty()) return {};
-  return std::unexpected(parts.catalog.NoSuchTopic(topic.name()));
+  return std::unexpected(parts.catalog.NoSuchTopic(topic));
 }
 
-BrokerRequest ForHandle(Context& ctx, const Caller& caller, const v2::Resource& topic,
+Outcome<void> PrepareForHandles(Context& ctx, const Parts& parts, const v2::Resource& group,
+                                const v2::Resource& topic) {
+  RMQ_TRY(CheckGroup(group));
+  RMQ_TRY(CheckTopic(topic));
+  return LookUpBrokers(ctx, parts, topic.name());
+}
+
+// `caller` outlives the request.
+BrokerRequest ForHandle(const Caller& caller, Tick deadline, const std::string& topic,
                         const wire::ReceiptHandle& handle, wire::RemotingCommand command) {
   return {.broker = handle.broker_name,
-          .topic = topic.name(),
+          .topic = topic,
           .principal = caller.principal,
           .command = std::move(command),
-          .deadline = ctx.deadline(),
+          .deadline = deadline,
           .try_again = [&caller] { return !caller.call->finished(); }};
 }
 
@@ -67,6 +74,99 @@ Outcome<void> RefuseOrEndRepeats(const Caller& caller, Refusal refusal) {
   return std::unexpected(std::move(refusal));
 }
 
+Outcome<void> CheckAck(const v2::AckMessageRequest& request) {
+  if (request.entries().empty() || request.entries_size() > kMostEntriesOfAnAck) {
+    return Refuse(v2::BAD_REQUEST, fmt::format("an ack has 1 to {} entries", kMostEntriesOfAnAck));
+  }
+  RMQ_TRY(CheckGroup(request.group()));
+  return CheckTopic(request.topic());
+}
+
+void RefuseAck(const Parts& parts, const Caller& caller, const Outcome<void>& refusal) {
+  v2::StatusResponse response;
+  AnswerWith(*caller.call, response, refusal);
+  parts.calls.End();
+}
+
+// One AckMessage. Its requests to brokers own it, and the last response answers the call.
+class AckCall : public std::enable_shared_from_this<AckCall> {
+ public:
+  AckCall(const Parts& parts, Caller caller, Tick deadline, v2::AckMessageRequest& request);
+
+  void LookUpAndSend(Context& ctx);
+  void Send();
+
+ private:
+  Outcome<void> NoteAcked(int index, Result<wire::RemotingCommand>&& answer);
+  void EndEntry(int index, const Outcome<void>& acked);
+
+  const Parts& parts_;
+  const Caller caller_;
+  const Tick deadline_;
+  const std::string group_;
+  const std::string topic_;
+  InPlace<v2::AckMessageResponse, kBytesOfAnAckResponse> response_;
+  std::vector<Outcome<wire::ReceiptHandle>> handles_;  // of the response's entries
+  int open_count_;                                     // of the entries that have no status yet
+};
+
+AckCall::AckCall(const Parts& parts, Caller caller, Tick deadline, v2::AckMessageRequest& request)
+    : parts_(parts),
+      caller_(std::move(caller)),
+      deadline_(deadline),
+      group_(request.group().name()),
+      topic_(request.topic().name()),
+      open_count_(request.entries_size()) {
+  for (v2::AckMessageEntry& entry : *request.mutable_entries()) {
+    handles_.push_back(ReadHandle(entry.receipt_handle()));
+    v2::AckMessageResultEntry& result = *response_->add_entries();
+    result.set_message_id(std::move(*entry.mutable_message_id()));
+    result.set_receipt_handle(std::move(*entry.mutable_receipt_handle()));
+  }
+}
+
+void AckCall::LookUpAndSend(Context& ctx) {
+  const Outcome<void> found = LookUpBrokers(ctx, parts_, topic_);
+  if (!found.has_value()) return RefuseAck(parts_, caller_, found);
+  Send();
+}
+
+void AckCall::Send() {
+  for (int index = 0; index < response_->entries_size(); ++index) {
+    const Outcome<wire::ReceiptHandle>& handle = handles_[index];
+    if (!handle.has_value()) {
+      EndEntry(index, std::unexpected(handle.error()));
+      continue;
+    }
+    parts_.brokers.Send(
+        ForHandle(caller_, deadline_, topic_, *handle, client::MakeAck(group_, topic_, *handle)),
+        [self = shared_from_this(), index](Result<wire::RemotingCommand>&& answer) {
+          self->EndEntry(index, self->NoteAcked(index, std::move(answer)));
+        });
+  }
+}
+
+Outcome<void> AckCall::NoteAcked(int index, Result<wire::RemotingCommand>&& answer) {
+  RMQ_TRY(AcceptedHandle(std::move(answer)));
+  parts_.traces.Consumed(group_, response_->entries(index).message_id(), *handles_[index],
+                         /*success=*/true);
+  return {};
+}
+
+void AckCall::EndEntry(int index, const Outcome<void>& acked) {
+  RMQ_ASSERT(open_count_ > 0);
+  SetStatus(*response_->mutable_entries(index)->mutable_status(),
+            acked.has_value() ? acked : RefuseOrEndRepeats(caller_, acked.error()));
+  if (--open_count_ > 0) return;
+  SumUpEntries(*response_);
+  AnswerWith(*caller_.call, *response_, {});
+  for (int i = 0; i < response_->entries_size(); ++i) {
+    if (handles_[i].has_value() && response_->entries(i).status().code() == v2::OK)
+      parts_.leases.holders().Settled(*caller_.client, *handles_[i]);
+  }
+  parts_.calls.End();
+}
+
 }  // namespace
 
 Outcome<void> CheckInvisibleTime(int64_t asked, int64_t shortest, int64_t longest) {
@@ -77,43 +177,13 @@ Outcome<void> CheckInvisibleTime(int64_t asked, int64_t shortest, int64_t longes
                     : fmt::format("the invisibleTime is too large. max is {} ms", longest));
 }
 
-Outcome<void> AckMessage(Context& ctx, const Parts& parts, const Caller& caller,
-                         v2::AckMessageRequest& request, v2::AckMessageResponse& response) {
-  if (request.entries().empty() || request.entries_size() > kMostEntriesOfAnAck) {
-    return Refuse(v2::BAD_REQUEST, fmt::format("an ack has 1 to {} entries", kMostEntriesOfAnAck));
-  }
-  RMQ_TRY(PrepareForHandles(ctx, parts, request.group(), request.topic()));
-  const std::string& group = request.group().name();
-  std::vector<Outcome<wire::ReceiptHandle>> handles;
-  std::vector<BrokerRequest> acks;
-  for (const v2::AckMessageEntry& entry : request.entries()) {
-    const auto& handle = handles.emplace_back(ReadHandle(entry.receipt_handle()));
-    if (!handle.has_value()) continue;
-    acks.push_back(ForHandle(ctx, caller, request.topic(), *handle,
-                             client::MakeAck(group, request.topic().name(), *handle)));
-  }
-  std::vector<Result<wire::RemotingCommand>> answers = parts.brokers.CallAll(ctx, std::move(acks));
-  RMQ_ASSERT(std::cmp_equal(answers.size(), std::ranges::count_if(handles, [](const auto& read) {
-                              return read.has_value();
-                            })));
-  auto answer = answers.begin();
-  auto handle = handles.begin();
-  for (v2::AckMessageEntry& entry : *request.mutable_entries()) {
-    const auto outcome = [&]() -> Outcome<void> {
-      RMQ_TRY(const wire::ReceiptHandle read, std::move(*handle++));
-      RMQ_TRY(AcceptedHandle(std::move(*answer++)));
-      parts.traces.Consumed(group, entry.message_id(), read, /*success=*/true);
-      return {};
-    };
-    v2::AckMessageResultEntry& result = *response.add_entries();
-    const Outcome<void> acked = outcome();
-    SetStatus(*result.mutable_status(),
-              acked.has_value() ? acked : RefuseOrEndRepeats(caller, acked.error()));
-    result.set_message_id(std::move(*entry.mutable_message_id()));
-    result.set_receipt_handle(std::move(*entry.mutable_receipt_handle()));
-  }
-  SumUpEntries(response);
-  return {};
+void BeginAck(const Parts& parts, const Caller& caller, Tick deadline,
+              v2::AckMessageRequest& request) {
+  const Outcome<void> checked = CheckAck(request);
+  if (!checked.has_value()) return RefuseAck(parts, caller, checked);
+  const auto ack = std::make_shared<AckCall>(parts, caller, deadline, request);
+  if (parts.brokers.routes().Find(request.topic().name()) != nullptr) return ack->Send();
+  parts.calls.Spawn(deadline, [ack](Context& ctx) { ack->LookUpAndSend(ctx); });
 }
 
 Outcome<void> ChangeInvisibleDuration(Context& ctx, const Parts& parts, const Caller& caller,
@@ -127,8 +197,8 @@ Outcome<void> ChangeInvisibleDuration(Context& ctx, const Parts& parts, const Ca
   RMQ_TRY(PrepareForHandles(ctx, parts, request.group(), request.topic()));
   wire::RemotingCommand change = client::MakeChangeInvisibleTime(
       request.group().name(), request.topic().name(), handle, duration, request.suspend());
-  const Outcome<wire::RemotingCommand> answer = AcceptedHandle(
-      parts.brokers.Call(ctx, ForHandle(ctx, caller, request.topic(), handle, std::move(change))));
+  const Outcome<wire::RemotingCommand> answer = AcceptedHandle(parts.brokers.Call(
+      ctx, ForHandle(caller, ctx.deadline(), request.topic().name(), handle, std::move(change))));
   if (!answer.has_value()) return RefuseOrEndRepeats(caller, answer.error());
   const auto changed = wire::DecodeHeader<wire::ChangeInvisibleTimeResponseHeader>(*answer);
   if (!changed.has_value()) return std::unexpected(RefusalOf(changed.error()));
@@ -151,7 +221,7 @@ Outcome<void> ForwardToDeadLetters(Context& ctx, const Parts& parts, const Calle
   const std::string& topic = request.topic().name();
   const auto ask = [&](wire::RemotingCommand command) {
     return AcceptedHandle(parts.brokers.Call(
-        ctx, ForHandle(ctx, caller, request.topic(), handle, std::move(command))));
+        ctx, ForHandle(caller, ctx.deadline(), topic, handle, std::move(command))));
   };
   // The change fails unless the message is still this consumer's. Else a repeated call would make a
   // second dead letter. Clients repeat this call until it succeeds.

@@ -161,6 +161,12 @@ Outcome<TopicPtr> Catalog::TopicToWrite(Context& ctx, const v2::Resource& topic,
   return made;
 }
 
+TopicPtr Catalog::TopicIfKnown(const v2::Resource& topic) {
+  if (!CheckTopic(topic).has_value()) return nullptr;
+  WarnOfNamespace(topic);
+  return KnownTopic(topic.name());
+}
+
 TopicPtr Catalog::KnownTopic(const std::string& topic) {
   return Look(topics_, topic, Freshness::kCached, std::mem_fn(&Catalog::LoadTopic)).value;
 }

@@ -61,6 +61,8 @@ class Catalog {
   Outcome<TopicPtr> Topic(Context& ctx, const v2::Resource& topic, Freshness freshness);
   // PROXY-37: with autoCreateTopicEnable, a missing topic is described as its first send makes it.
   Outcome<TopicPtr> TopicToWrite(Context& ctx, const v2::Resource& topic, Freshness freshness);
+  // What Topic returns at once for kCached. Null: it would wait or refuse.
+  TopicPtr TopicIfKnown(const v2::Resource& topic);
   // Null unless it is cached. It is fetched for the next time.
   TopicPtr KnownTopic(const std::string& topic);
   // As a broker of `topic` has it, or else one of the cluster. A group that does not exist yet has

@@ -1,10 +1,9 @@
 // What the calls of the gRPC service work with. It belongs to the proxy's executor.
 #pragma once
 
-#include <atomic>
-
 #include "http2/session.h"
 #include "proxy/brokers.h"
+#include "proxy/calls.h"
 #include "proxy/catalog.h"
 #include "proxy/clients.h"
 #include "proxy/consumer_status.h"
@@ -25,7 +24,7 @@ struct Parts {
   ConsumerStatus& status;
   Traces& traces;
   Gatekeeper& gatekeeper;
-  std::atomic<size_t>& calls_in_fibers;  // of all workers: a process has room for few stacks
+  CallsUnderWay& calls;
 };
 
 struct Caller {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <span>
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/marks.h"
 #include "proxy/send_checks.h"
@@ -21,6 +22,7 @@ namespace rmq::proxy {
 namespace {
 
 constexpr int kMostMessagesOfASend = 1024;
+constexpr size_t kBytesOfASendResponse = 768;  // with one entry
 
 using MessageRun = std::span<const CheckedMessage>;
 
@@ -138,63 +140,6 @@ wire::RemotingCommand MakeSend(const std::string& topic, bool is_new, MessageRun
   return command;
 }
 
-// Adds an entry for each message if the broker has stored them.
-Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
-                      const std::string& name, const TopicInfo& topic, MessageRun run,
-                      v2::SendMessageResponse& response) {
-  const std::string& message_group = run.front().message_group;
-  Declined declined;
-  bool is_bound = !message_group.empty();
-  const auto goes_elsewhere = [&] { return !is_bound && HasHealthyBroker(parts, topic, declined); };
-  // After a failure. The broker may have the messages, and no other one would know that.
-  const auto stays = [&] {
-    is_bound |= topic.deduplicates;
-    return !caller.call->finished() && !goes_elsewhere();
-  };
-  const Tick began = ctx.Now();
-  Target target;
-  Result<wire::RemotingCommand> answer;
-  for (size_t attempt = 0; attempt < topic.brokers.size(); ++attempt) {
-    RMQ_SOMETIMES("proxy: a send goes to another broker", attempt > 0);
-    target = ChooseTarget(parts, topic, run.front(), declined);
-    const bool is_last = attempt + 1 == topic.brokers.size();
-    answer = parts.brokers.Call(
-        ctx, {.broker = target.broker->broker_name,
-              .topic = name,
-              .principal = caller.principal,
-              .command = MakeSend(name, topic.is_new, run, target.queue_id),
-              .deadline = ctx.deadline(),
-              .try_again = [&] { return is_last ? !caller.call->finished() : stays(); }});
-    if (IsDeclined(answer)) {
-      declined.push_back(target.broker);
-    } else if (topic.deduplicates || !IsPassingFailure(answer)) {
-      break;
-    }
-    if (caller.call->finished() || !goes_elsewhere() || !ctx.Check().has_value()) break;
-  }
-  RMQ_TRY(const wire::RemotingCommand stored, Accepted(std::move(answer)));
-  const auto header = wire::DecodeHeader<wire::SendMessageResponseHeader>(stored);
-  if (!header.has_value()) return std::unexpected(RefusalOf(header.error()));
-  std::string_view places = header->msg_id;
-  int64_t offset = header->queue_offset;
-  for (const CheckedMessage& message : run) {
-    const std::string_view place = TakePart(places, ',');
-    v2::SendResultEntry& entry = *response.add_entries();
-    SetStatus(*entry.mutable_status(), {});
-    entry.set_message_id(message.id);
-    entry.set_offset(offset++);
-    if (!header->recall_handle.empty()) entry.set_recall_handle(header->recall_handle);
-    if (message.type == v2::TRANSACTION) {
-      const auto half = wire::OffsetMessageId::Parse(place).value_or(wire::OffsetMessageId());
-      entry.set_transaction_id(
-          TransactionId{target.broker->broker_name, entry.offset(), half.physical_offset.value}
-              .ToString());
-    }
-    parts.traces.Sent(name, message, target.broker->broker_name, place, ctx.Now() - began);
-  }
-  return {};
-}
-
 Outcome<void> CheckTopicTakes(const Parts& parts, const std::string& name, const TopicInfo& topic,
                               MessageRun messages) {
   if (topic.write_queue_count == 0) {
@@ -216,11 +161,13 @@ Outcome<void> CheckTopicTakes(const Parts& parts, const std::string& name, const
   return {};
 }
 
-// Frees the request's messages: they may have to wait for an election.
-Outcome<std::vector<CheckedMessage>> TakeMessages(const Parts& parts, const Caller& caller,
-                                                  v2::SendMessageRequest& request) {
-  google::protobuf::RepeatedPtrField<v2::Message> messages;
-  messages.Swap(request.mutable_messages());
+Outcome<std::vector<CheckedMessage>> CheckMessages(const Parts& parts, const Caller& caller,
+                                                   const v2::SendMessageRequest& request) {
+  const google::protobuf::RepeatedPtrField<v2::Message>& messages = request.messages();
+  if (messages.empty() || messages.size() > kMostMessagesOfASend) {
+    return Refuse(v2::BAD_REQUEST,
+                  fmt::format("a send has 1 to {} messages", kMostMessagesOfASend));
+  }
   const WallTime now = parts.runtime.clock().WallNow();
   std::vector<CheckedMessage> checked;
   size_t body_bytes = 0;
@@ -240,6 +187,16 @@ Outcome<std::vector<CheckedMessage>> TakeMessages(const Parts& parts, const Call
   return checked;
 }
 
+Outcome<TopicPtr> TopicThatTakes(Context& ctx, const Parts& parts, const v2::Resource& resource,
+                                 MessageRun messages) {
+  RMQ_TRY(TopicPtr topic, parts.catalog.TopicToWrite(ctx, resource, Freshness::kCached));
+  if (CheckTopicTakes(parts, resource.name(), *topic, messages).has_value()) return topic;
+  // An operator may just have changed it.
+  RMQ_TRY(topic, parts.catalog.TopicToWrite(ctx, resource, Freshness::kCurrent));
+  RMQ_TRY(CheckTopicTakes(parts, resource.name(), *topic, messages));
+  return topic;
+}
+
 // For a broker that a handle of the client names.
 Outcome<wire::RemotingCommand> AskBrokerOf(Context& ctx, const Parts& parts, const Caller& caller,
                                            const v2::Resource& topic, const std::string& broker,
@@ -254,39 +211,154 @@ Outcome<wire::RemotingCommand> AskBrokerOf(Context& ctx, const Parts& parts, con
 
 }  // namespace
 
-Outcome<void> SendMessage(Context& ctx, const Parts& parts, const Caller& caller,
-                          v2::SendMessageRequest& request, v2::SendMessageResponse& response) {
-  if (request.messages().empty() || request.messages_size() > kMostMessagesOfASend) {
-    return Refuse(v2::BAD_REQUEST,
-                  fmt::format("a send has 1 to {} messages", kMostMessagesOfASend));
+// Its messages go to brokers in runs, one run after the other.
+struct Sends::Send {
+  Send(Caller from, Tick until) : caller(std::move(from)), deadline(until) {}
+
+  Caller caller;
+  Tick deadline;
+  std::string topic_name;
+  TopicPtr topic;
+  std::vector<CheckedMessage> messages;
+  // It has an entry for each message that is stored.
+  InPlace<v2::SendMessageResponse, kBytesOfASendResponse> response;
+
+  // Of the run that is under way.
+  MessageRun run;
+  Tick began;
+  size_t attempts_left = 0;  // after the present one
+  Target target;
+  Declined declined;
+  bool is_bound = false;  // to the broker of `target`
+};
+
+void Sends::Begin(const Caller& caller, Tick deadline, const v2::SendMessageRequest& request) {
+  auto send = std::make_unique<Send>(caller, deadline);
+  Outcome<std::vector<CheckedMessage>> messages = CheckMessages(parts_, caller, request);
+  if (!messages.has_value()) return Answer(*send, std::unexpected(messages.error()));
+  send->messages = *std::move(messages);
+  const v2::Resource& topic = request.messages(0).topic();
+  send->topic_name = topic.name();
+  // A send must not overtake an earlier one whose lookup has just ended.
+  if (lookup_count_ == 0) send->topic = parts_.catalog.TopicIfKnown(topic);
+  if (send->topic == nullptr ||
+      !CheckTopicTakes(parts_, topic.name(), *send->topic, send->messages).has_value()) {
+    return LookUpTopic(std::move(send), topic);
   }
-  const v2::Resource resource = request.messages(0).topic();
-  const std::string& name = resource.name();
-  RMQ_TRY(const std::vector<CheckedMessage> messages, TakeMessages(parts, caller, request));
-  RMQ_TRY(TopicPtr topic, parts.catalog.TopicToWrite(ctx, resource, Freshness::kCached));
-  if (!CheckTopicTakes(parts, name, *topic, messages).has_value()) {
-    // An operator may just have changed it.
-    RMQ_TRY(topic, parts.catalog.TopicToWrite(ctx, resource, Freshness::kCurrent));
-    RMQ_TRY(CheckTopicTakes(parts, name, *topic, messages));
+  BeginRun(std::move(send));
+}
+
+void Sends::LookUpTopic(SendPtr send, const v2::Resource& topic) {
+  ++lookup_count_;
+  const Tick deadline = send->deadline;
+  parts_.calls.Spawn(deadline, [this, send = std::move(send), topic](Context& ctx) mutable {
+    Outcome<TopicPtr> found = TopicThatTakes(ctx, parts_, topic, send->messages);
+    --lookup_count_;
+    if (!found.has_value()) return Answer(*send, std::unexpected(found.error()));
+    send->topic = *std::move(found);
+    BeginRun(std::move(send));
+  });
+}
+
+void Sends::BeginRun(SendPtr send) {
+  const auto stored = static_cast<size_t>(send->response->entries_size());
+  if (stored == send->messages.size()) return Conclude(*send, {});
+  if (stored == 0) parts_.clients.NotePublishing(*send->caller.client, send->topic_name);
+  send->run = FirstRun(MessageRun(send->messages).subspan(stored), parts_.config);
+  send->began = parts_.runtime.executor().Now();
+  send->attempts_left = send->topic->brokers.size();
+  send->declined.clear();
+  send->is_bound = !send->run.front().message_group.empty();
+  Attempt(std::move(send));
+}
+
+void Sends::Attempt(SendPtr send) {
+  RMQ_ASSERT(send->attempts_left > 0);
+  const TopicInfo& topic = *send->topic;
+  RMQ_SOMETIMES("proxy: a send goes to another broker", send->attempts_left < topic.brokers.size());
+  --send->attempts_left;
+  send->target = ChooseTarget(parts_, topic, send->run.front(), send->declined);
+  const auto try_again = [this, &own = *send] {
+    if (own.attempts_left == 0) return !own.caller.call->finished();
+    // The broker may have the messages, and no other one would know that.
+    own.is_bound |= own.topic->deduplicates;
+    return !own.caller.call->finished() && !MayGoElsewhere(own);
+  };
+  BrokerRequest request{
+      .broker = send->target.broker->broker_name,
+      .topic = send->topic_name,
+      .principal = send->caller.principal,
+      .command = MakeSend(send->topic_name, topic.is_new, send->run, send->target.queue_id),
+      .deadline = send->deadline,
+      .try_again = try_again};
+  parts_.brokers.Send(std::move(request),
+                      [this, send = std::move(send)](Result<wire::RemotingCommand>&& got) mutable {
+                        Attempted(std::move(send), std::move(got));
+                      });
+}
+
+void Sends::Attempted(SendPtr send, Result<wire::RemotingCommand>&& answer) {
+  const bool is_declined = IsDeclined(answer);
+  if (is_declined) send->declined.push_back(send->target.broker);
+  const bool may_repeat = is_declined || (!send->topic->deduplicates && IsPassingFailure(answer));
+  if (may_repeat && send->attempts_left > 0 && !send->caller.call->finished() &&
+      MayGoElsewhere(*send) && parts_.runtime.executor().Now() < send->deadline) {
+    return Attempt(std::move(send));
   }
-  parts.clients.NotePublishing(*caller.client, name);
+  Outcome<void> stored = NoteStored(*send, std::move(answer));
   // No message is sent behind one that has failed: they would be out of order.
-  Outcome<void> sent;
-  for (MessageRun rest = messages; !rest.empty() && sent.has_value();) {
-    const MessageRun run = FirstRun(rest, parts.config);
-    sent = SendRun(ctx, parts, caller, name, *topic, run, response);
-    rest = rest.subspan(run.size());
+  if (!stored.has_value()) return Conclude(*send, std::move(stored));
+  BeginRun(std::move(send));
+}
+
+bool Sends::MayGoElsewhere(const Send& send) const {
+  return !send.is_bound && HasHealthyBroker(parts_, *send.topic, send.declined);
+}
+
+// Adds an entry for each message of the run if the broker has stored them.
+Outcome<void> Sends::NoteStored(Send& send, Result<wire::RemotingCommand>&& answer) {
+  RMQ_TRY(const wire::RemotingCommand stored, Accepted(std::move(answer)));
+  const auto header = wire::DecodeHeader<wire::SendMessageResponseHeader>(stored);
+  if (!header.has_value()) return std::unexpected(RefusalOf(header.error()));
+  const std::string& broker = send.target.broker->broker_name;
+  const nanoseconds took = parts_.runtime.executor().Now() - send.began;
+  std::string_view places = header->msg_id;
+  int64_t offset = header->queue_offset;
+  for (const CheckedMessage& message : send.run) {
+    const std::string_view place = TakePart(places, ',');
+    v2::SendResultEntry& entry = *send.response->add_entries();
+    SetStatus(*entry.mutable_status(), {});
+    entry.set_message_id(message.id);
+    entry.set_offset(offset++);
+    if (!header->recall_handle.empty()) entry.set_recall_handle(header->recall_handle);
+    if (message.type == v2::TRANSACTION) {
+      const auto half = wire::OffsetMessageId::Parse(place).value_or(wire::OffsetMessageId());
+      entry.set_transaction_id(
+          TransactionId{broker, entry.offset(), half.physical_offset.value}.ToString());
+    }
+    parts_.traces.Sent(send.topic_name, message, broker, place, took);
   }
+  return {};
+}
+
+// The messages that are not stored get the status `sent`.
+void Sends::Conclude(Send& send, Outcome<void> sent) {
   if (!sent.has_value() && sent.error().code == v2::TOPIC_NOT_FOUND) {
-    sent = std::unexpected(parts.catalog.NoSuchTopic(name));
+    sent = std::unexpected(parts_.catalog.NoSuchTopic(send.topic_name));
   }
-  for (const CheckedMessage& message : MessageRun(messages).subspan(response.entries_size())) {
+  v2::SendMessageResponse& response = *send.response;
+  for (const CheckedMessage& message : MessageRun(send.messages).subspan(response.entries_size())) {
     v2::SendResultEntry& entry = *response.add_entries();
     SetStatus(*entry.mutable_status(), sent);
     entry.set_message_id(message.id);
   }
   SumUpEntries(response);
-  return {};
+  Answer(send, {});
+}
+
+void Sends::Answer(Send& send, const Outcome<void>& outcome) {
+  AnswerWith(*send.caller.call, *send.response, outcome);
+  parts_.calls.End();
 }
 
 Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller& caller,

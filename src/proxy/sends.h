@@ -1,13 +1,38 @@
 // The calls of producers (PROXY-8 to PROXY-12). Each is held through a change of its broker's
-// master, until the deadline of its Context.
+// master, until its deadline.
 #pragma once
 
 #include "proxy/parts.h"
 
 namespace rmq::proxy {
 
-Outcome<void> SendMessage(Context& ctx, const Parts& parts, const Caller& caller,
-                          v2::SendMessageRequest& request, v2::SendMessageResponse& response);
+// Sends serves SendMessage. A send is a state machine, and takes a fiber only to look up its topic.
+// So the sends of one read are at the broker's connection when that read ends, and leave in one
+// write. One executor.
+class Sends {
+ public:
+  explicit Sends(const Parts& parts) : parts_(parts) {}
+
+  // Answers the call now or later, and then ends it among the calls under way.
+  // REQUIRES: CallsUnderWay::Begin has just returned `deadline`.
+  void Begin(const Caller& caller, Tick deadline, const v2::SendMessageRequest& request);
+
+ private:
+  struct Send;
+  using SendPtr = std::unique_ptr<Send>;
+
+  void LookUpTopic(SendPtr send, const v2::Resource& topic);
+  void BeginRun(SendPtr send);
+  void Attempt(SendPtr send);
+  void Attempted(SendPtr send, Result<wire::RemotingCommand>&& answer);
+  [[nodiscard]] bool MayGoElsewhere(const Send& send) const;
+  Outcome<void> NoteStored(Send& send, Result<wire::RemotingCommand>&& answer);
+  void Conclude(Send& send, Outcome<void> sent);
+  void Answer(Send& send, const Outcome<void>& outcome);
+
+  const Parts& parts_;
+  size_t lookup_count_ = 0;  // of the sends that are in a fiber
+};
 
 Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller& caller,
                              v2::EndTransactionRequest& request, v2::StatusResponse& response);

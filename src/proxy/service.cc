@@ -9,25 +9,32 @@
 #include "proxy/needs.h"
 #include "proxy/routes.h"
 #include "proxy/send_checks.h"
-#include "proxy/sends.h"
 #include "proxy/telemetry.h"
 
 namespace rmq::proxy {
 namespace {
 
-constexpr size_t kMostCallsInFibers = 10'000;
 // Of a request, bodies aside. Parsed, it may take fifty times as much.
 constexpr size_t kMostRequestBytes = 512 << 10;
-constexpr seconds kLongestCall{30};
+constexpr size_t kBytesOfAParsedRequest = 2048;  // of a usual one
 constexpr seconds kStreamCheckInterval{10};
-constexpr milliseconds kTimeToAnswer{100};
 constexpr std::string_view kTelemetryName = "Telemetry";
 constexpr std::string_view kReceiveName = "ReceiveMessage";
 constexpr std::string_view kChangeName = "ChangeInvisibleDuration";
 
-void RefuseMalformed(http2::Call& call) {
+// False: the call is answered.
+template <typename Request>
+bool ParseRequest(http2::Call& call, std::string_view message, Request& request) {
+  constexpr bool kHasBodies = std::is_same_v<Request, v2::SendMessageRequest>;
+  if (message.size() > kMostRequestBytes &&
+      (!kHasBodies || BytesBesideBodies(message) > kMostRequestBytes)) {
+    call.Finish(http2::GrpcStatus::kResourceExhausted, "the request is too large");
+    return false;
+  }
+  if (request.ParseFromArray(message.data(), static_cast<int>(message.size()))) return true;
   RMQ_REACHED("proxy: a request can't be read");
   call.Finish(http2::GrpcStatus::kInternal, "the request is malformed");
+  return false;
 }
 
 template <typename Handler>
@@ -40,16 +47,6 @@ struct Signature<Outcome<void> (*)(Context&, const Parts&, const Caller&, In&, O
 
 Refusal Overloaded() {
   return {v2::TOO_MANY_REQUESTS, "too many calls are under way at this proxy"};
-}
-
-// A handler may have set the status itself.
-template <typename Response>
-void AnswerWith(http2::Call& call, Response& response, const Outcome<void>& outcome) {
-  if (!outcome.has_value() || !response.has_status())
-    SetStatus(*response.mutable_status(), outcome);
-  call.set_answer_code(response.status().code());
-  call.Write(Framed(response));
-  call.Finish();
 }
 
 // Each answer has its status in the same field.
@@ -104,19 +101,14 @@ std::string_view AnswerName(const http2::Call& call) {
   return "NONE";
 }
 
-// Tells `holders` of the messages that an answered call has taken from their holder.
-template <typename Request, typename Response>
+// Tells `holders` of the message that an answered call has taken from its holder.
+template <typename Request>
 void NoteSettled(Holders& holders, const Client& client, [[maybe_unused]] const Request& request,
-                 [[maybe_unused]] const Response& response) {
-  [[maybe_unused]] const auto note = [&](const v2::Status& status, const std::string& text) {
+                 const v2::Status& status) {
+  if constexpr (requires { request.receipt_handle(); }) {
     if (status.code() != v2::OK) return;
-    const Result<wire::ReceiptHandle> handle = wire::ReceiptHandle::Parse(text);
+    const Result<wire::ReceiptHandle> handle = wire::ReceiptHandle::Parse(request.receipt_handle());
     if (handle.has_value()) holders.Settled(client, *handle);
-  };
-  if constexpr (std::is_same_v<Request, v2::AckMessageRequest>) {
-    for (const auto& entry : response.entries()) note(entry.status(), entry.receipt_handle());
-  } else if constexpr (requires { request.receipt_handle(); }) {
-    note(response.status(), request.receipt_handle());
   }
 }
 
@@ -131,8 +123,8 @@ constexpr Service::Method Service::UnaryMethod(std::string_view name, ServedBy s
 const Service::Method* Service::FindMethod(std::string_view path) {
   using enum ServedBy;
   static constexpr Method kMethods[] = {
-      UnaryMethod<SendMessage>("SendMessage", kBroker),
-      UnaryMethod<AckMessage>("AckMessage", kBroker),
+      {"SendMessage", &Service::Send, &Service::NeedsOf<v2::SendMessageRequest>, kBroker},
+      {"AckMessage", &Service::Ack, &Service::NeedsOf<v2::AckMessageRequest>, kBroker},
       {kReceiveName, &Service::Receive, &Service::NeedsOf<v2::ReceiveMessageRequest>, kBroker},
       UnaryMethod<ChangeInvisibleDuration>(kChangeName, kBroker),
       UnaryMethod<EndTransaction>("EndTransaction", kBroker),
@@ -212,25 +204,10 @@ void Service::Stop() {
 
 // --- the steps of a call ---
 
-// Null: the call is answered.
-template <typename Request>
-std::unique_ptr<Request> Service::Parse(http2::Call& call, std::string_view message) {
-  constexpr bool kHasBodies = std::is_same_v<Request, v2::SendMessageRequest>;
-  if (message.size() > kMostRequestBytes &&
-      (!kHasBodies || BytesBesideBodies(message) > kMostRequestBytes)) {
-    call.Finish(http2::GrpcStatus::kResourceExhausted, "the request is too large");
-    return nullptr;
-  }
-  auto request = std::make_unique<Request>();
-  if (request->ParseFromArray(message.data(), static_cast<int>(message.size()))) return request;
-  RefuseMalformed(call);
-  return nullptr;
-}
-
 template <typename Request>
 std::optional<access::Question> Service::NeedsOf(http2::Call& call, std::string_view message) {
-  const auto request = Parse<Request>(call, message);
-  if (request == nullptr) return std::nullopt;
+  InPlace<Request, kBytesOfAParsedRequest> request;
+  if (!ParseRequest(call, message, *request)) return std::nullopt;
   access::Question question;
   AddNeeds(*request, question);
   for (access::Question::Item& need : question.needs) need.name = ValidUtf8(need.name);
@@ -312,38 +289,49 @@ void Service::RecheckStreams(Context& ctx) {
 }
 
 bool Service::Spawn(const Caller& caller, UniqueFunction<void(Context&)> body) {
-  if (gate_.closed() || parts_.calls_in_fibers >= kMostCallsInFibers) return false;
-  ++parts_.calls_in_fibers;
-  runtime::Executor& executor = parts_.runtime.executor();
-  const nanoseconds left = caller.call->deadline() - executor.Now();
-  const nanoseconds margin = std::min<nanoseconds>(left / 10, kTimeToAnswer);
-  const Tick deadline = executor.Now() + std::min<nanoseconds>(left - margin, kLongestCall);
-  return executor.Spawn(gate_, "grpc call",
-                        [this, deadline, body = std::move(body)](Context& ctx) mutable {
-                          Context limited = ctx.WithDeadline(deadline);
-                          body(limited);
-                          --parts_.calls_in_fibers;
-                        });
+  const std::optional<Tick> deadline = parts_.calls.Begin(*caller.call);
+  if (!deadline.has_value()) return false;
+  parts_.calls.Spawn(*deadline, [this, body = std::move(body)](Context& ctx) mutable {
+    body(ctx);
+    parts_.calls.End();
+  });
+  return true;
 }
 
 template <auto kHandler>
 void Service::Unary(const Caller& caller, std::string_view message) {
   using Response = typename Signature<decltype(kHandler)>::Response;
-  auto request = Parse<typename Signature<decltype(kHandler)>::Request>(*caller.call, message);
-  if (request == nullptr) return;
+  auto request = std::make_unique<typename Signature<decltype(kHandler)>::Request>();
+  if (!ParseRequest(*caller.call, message, *request)) return;
   const bool began = Spawn(caller, [this, caller, request = std::move(request)](Context& ctx) {
     Response response;
     AnswerWith(*caller.call, response, kHandler(ctx, parts_, caller, *request, response));
-    NoteSettled(parts_.leases.holders(), *caller.client, *request, response);
+    NoteSettled(parts_.leases.holders(), *caller.client, *request, response.status());
   });
   if (!began) RefuseCall(*caller.call, message, Overloaded());
 }
 
 // --- the calls that are not Unary ---
 
+void Service::Send(const Caller& caller, std::string_view message) {
+  InPlace<v2::SendMessageRequest, kBytesOfAParsedRequest> request;
+  if (!ParseRequest(*caller.call, message, *request)) return;
+  const std::optional<Tick> deadline = parts_.calls.Begin(*caller.call);
+  if (!deadline.has_value()) return RefuseCall(*caller.call, message, Overloaded());
+  sends_.Begin(caller, *deadline, *request);
+}
+
+void Service::Ack(const Caller& caller, std::string_view message) {
+  InPlace<v2::AckMessageRequest, kBytesOfAParsedRequest> request;
+  if (!ParseRequest(*caller.call, message, *request)) return;
+  const std::optional<Tick> deadline = parts_.calls.Begin(*caller.call);
+  if (!deadline.has_value()) return RefuseCall(*caller.call, message, Overloaded());
+  BeginAck(parts_, caller, *deadline, *request);
+}
+
 void Service::Receive(const Caller& caller, std::string_view message) {
-  auto request = Parse<v2::ReceiveMessageRequest>(*caller.call, message);
-  if (request == nullptr) return;
+  auto request = std::make_unique<v2::ReceiveMessageRequest>();
+  if (!ParseRequest(*caller.call, message, *request)) return;
   const bool began = Spawn(caller, [this, caller, request = std::move(request)](Context& ctx) {
     polls_.Receive(ctx, caller, *request);
   });
@@ -352,8 +340,8 @@ void Service::Receive(const Caller& caller, std::string_view message) {
 
 // A client's further commands answer questions that the proxy never asks.
 void Service::Telemetry(const Caller& caller, std::string_view message) {
-  auto command = Parse<v2::TelemetryCommand>(*caller.call, message);
-  if (command == nullptr) return;
+  auto command = std::make_unique<v2::TelemetryCommand>();
+  if (!ParseRequest(*caller.call, message, *command)) return;
   if (command->has_thread_stack_trace()) {
     return parts_.status.TakeStacks(*caller.client, command->thread_stack_trace());
   }

@@ -1,6 +1,7 @@
-// Service is the gRPC service: it reads each request, finds its caller, and runs its handler in a
-// fiber that ends a little before the call's deadline. Failures travel in the Status of the answer
-// (PROXY-3). One executor.
+// Service is the gRPC service: it reads each request, finds its caller, and runs its handler until
+// a little before the call's deadline. Sends and acks begin inside the read that brings them, and
+// most other calls get a fiber. Failures travel in the Status of the answer (PROXY-3).
+// One executor.
 #pragma once
 
 #include <map>
@@ -9,12 +10,13 @@
 #include "proxy/census.h"
 #include "proxy/parts.h"
 #include "proxy/polls.h"
+#include "proxy/sends.h"
 
 namespace rmq::proxy {
 
 class Service {
  public:
-  explicit Service(const Parts& parts) : parts_(parts), polls_(parts) {}
+  explicit Service(const Parts& parts) : parts_(parts), sends_(parts), polls_(parts) {}
 
   // As in http2::CallHandler.
   void CallBegan(const http2::CallPtr& call);
@@ -32,9 +34,7 @@ class Service {
 
   // Answers the held polls, and ends the Telemetry streams. Other calls go on.
   void Stop();
-  [[nodiscard]] bool is_idle() const { return gate_.fiber_count() == 0 && !polls_.is_returning(); }
-  // REQUIRES: the Brokers are closed, for the fibers wait for them.
-  void Close(Context& ctx) { gate_.Close(ctx); }
+  [[nodiscard]] bool is_idle() const { return parts_.calls.is_idle() && !polls_.is_returning(); }
 
  private:
   using StreamKey = std::pair<uint64_t, uint64_t>;  // the session's id, and a running number
@@ -63,8 +63,6 @@ class Service {
   static const Method* FindMethod(std::string_view path);
 
   template <typename Request>
-  std::unique_ptr<Request> Parse(http2::Call& call, std::string_view message);
-  template <typename Request>
   std::optional<access::Question> NeedsOf(http2::Call& call, std::string_view message);
   void TakeIfAllowed(const Method& method, const http2::CallPtr& call, std::string_view message);
   Caller Enter(const http2::CallPtr& call, access::Principal principal, const Admission& admission);
@@ -73,19 +71,21 @@ class Service {
   bool Spawn(const Caller& caller, UniqueFunction<void(Context&)> body);
   template <auto kHandler>
   void Unary(const Caller& caller, std::string_view message);
+  void Send(const Caller& caller, std::string_view message);
+  void Ack(const Caller& caller, std::string_view message);
   void Receive(const Caller& caller, std::string_view message);
   void Telemetry(const Caller& caller, std::string_view message);
   void Heartbeat(const Caller& caller, std::string_view message);
   void Terminate(const Caller& caller, std::string_view message);
 
   const Parts& parts_;
+  Sends sends_;
   Polls polls_;
   CallTimes call_times_;
   std::map<StreamKey, Stream> streams_;  // of Telemetry
   size_t unchecked_bytes_ = 0;           // of the requests that wait for their check
   uint64_t last_stream_ = 0;
   bool stopped_ = false;
-  runtime::Gate gate_;
 };
 
 }  // namespace rmq::proxy

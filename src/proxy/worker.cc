@@ -21,8 +21,9 @@ Worker::Worker(runtime::Runtime& runtime, const WorkerOptions& options)
       status_(runtime.executor(), clients_),
       registrar_(runtime, brokers_, gatekeeper_, clients_, status_, max_frame_size_),
       traces_(runtime.clock(), brokers_, config_.trace),
+      calls_(runtime.executor(), *options.calls_under_way),
       parts_{runtime, config_, brokers_, catalog_,    clients_,
-             leases_, status_, traces_,  gatekeeper_, *options.calls_in_fibers},
+             leases_, status_, traces_,  gatekeeper_, calls_},
       service_(parts_),
       limiter_(runtime.executor(),
                {.total = static_cast<size_t>(config_.max_connections),
@@ -77,7 +78,7 @@ void Worker::Stop(Context& ctx) {
   // From here on every request to a broker fails at once, which ends the fibers that wait.
   brokers_.Close(ctx);
   catalog_.Close(ctx);
-  service_.Close(ctx);
+  calls_.Close(ctx);
   gate_.Close(ctx);
   brokers_.Close(ctx);
 }

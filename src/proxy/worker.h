@@ -19,7 +19,7 @@ struct WorkerOptions {
   std::vector<std::string> name_servers;
   std::shared_ptr<http2::Budget> budget = std::make_shared<http2::Budget>();
   std::shared_ptr<runtime::ConnectionCounts> counts = std::make_shared<runtime::ConnectionCounts>();
-  std::shared_ptr<std::atomic<size_t>> calls_in_fibers = std::make_shared<std::atomic<size_t>>();
+  std::shared_ptr<std::atomic<size_t>> calls_under_way = std::make_shared<std::atomic<size_t>>();
 };
 
 class Worker {
@@ -47,6 +47,7 @@ class Worker {
   ConsumerStatus status_;
   Registrar registrar_;
   Traces traces_;
+  CallsUnderWay calls_;
   const Parts parts_;
   Service service_;
   Health health_;
