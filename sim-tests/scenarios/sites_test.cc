@@ -314,7 +314,7 @@ SIM_TEST(DLedgerSites, AStoreThatIsResetAfterATakeoverLeadsNewMembers) {
   const std::vector<std::string> sent = s.SendMany(master, "m", 2);
   s.SleepFor(seconds(10));
   s.Kill("west");
-  s.group().machine(master).disk().RemoveFile("store/config/replica.json");
+  s.group().machine(master).disk().RemoveFile("store/config/replica.json").value();
   s.group().Start(master, {{"dLegerPeers", s.group().Peers({master})}});
   ASSERT_EQ(s.AwaitMaster(), master);
   EXPECT_EQ(s.Read(master), sent);
