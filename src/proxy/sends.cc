@@ -19,6 +19,12 @@
 #include "wire/send_headers.h"
 
 namespace rmq::proxy {
+
+struct SendTarget {
+  const wire::QueueData* broker = nullptr;
+  int32_t queue_id = 0;
+};
+
 namespace {
 
 constexpr int kMostMessagesOfASend = 1024;
@@ -26,13 +32,8 @@ constexpr size_t kBytesOfASendResponse = 768;  // with one entry
 
 using MessageRun = std::span<const CheckedMessage>;
 
-struct Target {
-  const wire::QueueData* broker = nullptr;
-  int32_t queue_id = 0;
-};
-
 // REQUIRES: index < topic.write_queue_count.
-Target TargetAt(const TopicInfo& topic, int64_t index) {
+SendTarget TargetAt(const TopicInfo& topic, int64_t index) {
   const wire::QueueData* broker = topic.brokers.data();
   for (; index >= WritableQueueCount(*broker); ++broker) index -= WritableQueueCount(*broker);
   return {broker, static_cast<int32_t>(index)};
@@ -53,9 +54,9 @@ bool MayTakeSend(const Parts& parts, const wire::QueueData& broker, const Declin
 }
 
 // Queues take turns. A broker that fails or has declined is left out while there are others.
-Target NextTarget(const Parts& parts, const TopicInfo& topic, const Declined& declined) {
+SendTarget NextTarget(const Parts& parts, const TopicInfo& topic, const Declined& declined) {
   const uint64_t turn = topic.turn++;
-  const Target in_turn = TargetAt(topic, static_cast<int64_t>(turn % topic.write_queue_count));
+  const SendTarget in_turn = TargetAt(topic, static_cast<int64_t>(turn % topic.write_queue_count));
   if (MayTakeSend(parts, *in_turn.broker, declined)) return in_turn;
   const auto failing = static_cast<size_t>(in_turn.broker - topic.brokers.data());
   for (size_t i = 1; i < topic.brokers.size(); ++i) {
@@ -69,7 +70,7 @@ Target NextTarget(const Parts& parts, const TopicInfo& topic, const Declined& de
 
 // PROXY-36: all proxies choose the same broker for an id. When a broker comes or goes, the ids of
 // the others stay where they are.
-Target TargetOfId(const TopicInfo& topic, std::string_view id, const Declined& declined) {
+SendTarget TargetOfId(const TopicInfo& topic, std::string_view id, const Declined& declined) {
   const uint64_t hash = StableHash(id);
   const auto rank = [&](const wire::QueueData& broker) {
     return std::tuple(WritableQueueCount(broker) > 0, std::ranges::count(declined, &broker) == 0,
@@ -79,8 +80,8 @@ Target TargetOfId(const TopicInfo& topic, std::string_view id, const Declined& d
   return {&broker, static_cast<int32_t>(MixBits(hash) % WritableQueueCount(broker))};
 }
 
-Target ChooseTarget(const Parts& parts, const TopicInfo& topic, const CheckedMessage& message,
-                    const Declined& declined) {
+SendTarget ChooseTarget(const Parts& parts, const TopicInfo& topic, const CheckedMessage& message,
+                        const Declined& declined) {
   if (!message.message_group.empty()) {
     return TargetAt(topic, QueueOfMessageGroup(message.message_group, topic.write_queue_count));
   }
@@ -227,7 +228,7 @@ struct Sends::Send {
   MessageRun run;
   Tick began;
   size_t attempts_left = 0;  // after the present one
-  Target target;
+  SendTarget target;
   Declined declined;
   bool is_bound = false;  // to the broker of `target`
 };
