@@ -29,6 +29,8 @@ using boost::system::error_code;
 // How many entries run between two looks at the sockets. A look costs about as much as 20 switches
 // of fibers.
 constexpr size_t kBatch = 64;
+// Long entries, such as the copies for a consumer of old messages, end a batch sooner.
+constexpr microseconds kLongestBatch{100};
 // What may still run after Stop.
 constexpr size_t kLastBatch = 100'000;
 
@@ -134,7 +136,7 @@ void EventLoop::Run() {
   current_loop = this;
   while (!stopping_.load(std::memory_order_relaxed)) Turn();
   TakePosted();
-  RunBatch(kLastBatch);
+  RunBatch(kLastBatch, kNever);
   current_loop = nullptr;
 }
 
@@ -145,7 +147,7 @@ void EventLoop::Turn() {
     armed_ = kNever;
     executor_->RunTimers();
   }
-  RunBatch(kBatch);
+  RunBatch(kBatch, Now() + kLongestBatch);
   if (ring_ != nullptr) ring_->SubmitAndReap();
   const bool stuck = ring_ != nullptr && ring_->unsubmitted();
   if (stuck || executor_->ready_count() > 0) {
@@ -155,8 +157,9 @@ void EventLoop::Turn() {
   }
 }
 
-void EventLoop::RunBatch(size_t limit) {
-  for (size_t i = 0; i < limit && executor_->ready_count() > 0; ++i) {
+// It does not read the clock for `until`, because most entries do that anyway.
+void EventLoop::RunBatch(size_t limit, Tick until) {
+  for (size_t i = 0; i < limit && now_ < until && executor_->ready_count() > 0; ++i) {
     now_is_fresh_ = false;
     executor_->RunReady(0);
   }

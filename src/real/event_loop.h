@@ -83,7 +83,7 @@ class EventLoop final : public runtime::Driver {
   UniqueFunction<void()> ThenPost(UniqueFunction<void()> work, UniqueFunction<void()> done);
   void Turn();
   void TakePosted();
-  void RunBatch(size_t limit);
+  void RunBatch(size_t limit, Tick until);
   void WaitForEvents();
   bool PrepareToSleep();
 
