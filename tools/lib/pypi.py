@@ -11,13 +11,14 @@ REQUIREMENTS = servers.ROOT / "tools" / "dev" / "requirements.txt"
 
 
 def install() -> None:
-    """Installs the packages if they are missing or outdated."""
+    """Installs the packages if they are missing, outdated, or built for another Python."""
     installed = VENV / REQUIREMENTS.name
-    if not installed.exists() or installed.read_bytes() != REQUIREMENTS.read_bytes():
+    wanted = f"# Python {sysconfig.get_python_version()}\n{REQUIREMENTS.read_text()}"
+    if not installed.exists() or installed.read_text() != wanted:
         subprocess.run([sys.executable, "-m", "venv", "--clear", VENV], check=True)
         subprocess.run([VENV / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
                         "--requirement", REQUIREMENTS], check=True)
-        installed.write_bytes(REQUIREMENTS.read_bytes())
+        installed.write_text(wanted)
 
 
 def program(name: str) -> str:

@@ -74,7 +74,7 @@ class PythonSuite:
 
     def build(self):
         requirements = self.project / "requirements.txt"
-        build_once(self.out, [requirements], [
+        build_once(self.out, [requirements, servers.ROOT / ".python-version"], [
             "sh", "-c", 'python3 -m venv . && bin/pip install --quiet --requirement "$0"',
             requirements], directory=self.out)
 
