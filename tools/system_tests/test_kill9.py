@@ -104,8 +104,9 @@ class Run:
             self.pause(0.2, 0.4)
         finally:
             recorder.terminate()
-            if recorder.wait(300) != 0:
-                return f"record_history ended with {recorder.returncode}"
+            recorder.wait(300)
+        if recorder.returncode != 0:
+            return f"record_history ended with {recorder.returncode}"
         return self.judge(number, ", ".join(notes))
 
     def meet_faults(self, number):
