@@ -90,7 +90,8 @@ def load_with_mqbench(cluster: Servers, options: Namespace, column: Column) -> N
 
 def load_with_java(cluster: Servers, options: Namespace, column: Column) -> None:
     """With both compilers and the default collector, unlike in the suites."""
-    command = ["java", "-Xms1g", "-Xmx1g", "-XX:-UsePerfData", f"-Duser.home={cluster.directory}",
+    command = [*suites.JAVA, "-Xms1g", "-Xmx1g", "-XX:-UsePerfData",
+               f"-Duser.home={cluster.directory}",
                "-cp", f"{JAVA_CLIENT.out}/classes:{JAVA_CLIENT.out}/lib/*", JAVA_CLIENT.main,
                "--namesrv", cluster.address, *WINDOWS]
     for result in loads.results_of(cluster, options, command, column):

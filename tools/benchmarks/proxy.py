@@ -47,7 +47,7 @@ class Servers(NamedTuple):
 
 def java(suite: suites.MavenSuite, main: str) -> list[str]:
     """With both compilers and the default collector, unlike in the suites."""
-    return ["java", "-Xms256m", "-Xmx2g", "-XX:-UsePerfData",
+    return [*suites.JAVA, "-Xms256m", "-Xmx2g", "-XX:-UsePerfData",
             f"-Duser.home={suites.BUILD / 'home'}",
             "-cp", f"{suite.out}/classes:{suite.out}/lib/*", main]
 

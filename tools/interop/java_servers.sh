@@ -30,7 +30,7 @@ fetch_jars() {
 }
 
 fetch_missing_jars() {
-  [[ $jars/stamp -nt $here/servers/pom.xml ]] && return
+  [[ $jars/stamp -nt $here/servers/pom.xml && $jars/stamp -nt $here/pom.xml ]] && return
   rm -rf "$jars/lib"
   mvn -B -q -Dstyle.color=never -f "$here/servers/pom.xml" -Drocketmq.version="$version" \
     -Dinterop.out="$(cd "$jars" && pwd)" compile >&2
@@ -61,6 +61,7 @@ launch() {
     -XX:-UsePerfData -Duser.home="$dir/$name" -Drocketmq.home.dir="$dir" \
     --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED \
     --add-opens=java.base/jdk.internal.ref=ALL-UNNAMED \
+    --sun-misc-unsafe-memory-access=allow --enable-native-access=ALL-UNNAMED \
     -cp "$jars/lib/*" "$main" -c "$config" >"$dir/$name.out" 2>&1 </dev/null &
   echo $! >"$dir/$name.pid"
 }

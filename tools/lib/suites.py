@@ -19,7 +19,9 @@ CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".ca
 KEPT_SECONDS = 30 * 24 * 3600
 # No suite runs for long enough to gain from the second compiler. Benchmarks leave these flags out.
 QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-JVM = ["java", "-Xms64m", "-Xmx512m", "-XX:MaxDirectMemorySize=512m", "-XX:-UsePerfData", *QUICK,
+# Apache's libraries use sun.misc.Unsafe and native code. Without these flags, the JVM warns of both.
+JAVA = ["java", "--sun-misc-unsafe-memory-access=allow", "--enable-native-access=ALL-UNNAMED"]
+JVM = [*JAVA, "-Xms64m", "-Xmx512m", "-XX:MaxDirectMemorySize=512m", "-XX:-UsePerfData", *QUICK,
        f"-Duser.home={BUILD / 'home'}"]
 
 
@@ -34,7 +36,8 @@ class MavenSuite:
         self.out = BUILD / "-".join([project, *(p.split("=")[1] for p in properties)])
 
     def build(self):
-        sources = [self.project / "pom.xml", *sorted(self.project.rglob("*.java")),
+        sources = [INTEROP / "pom.xml", self.project / "pom.xml",
+                   *sorted(self.project.rglob("*.java")),
                    *sorted(self.project.glob("src/main/resources/*")),
                    *sorted((INTEROP / "common").rglob("*.java"))]
         build_once(self.out, sources, ["mvn", "-B", "-q", "-Dstyle.color=never",

@@ -2,14 +2,15 @@
      mvn -q -f tools/interop/conditions compile exec:java -Dexec.args="4000 1" -->
 <project>
   <modelVersion>4.0.0</modelVersion>
-  <groupId>interop</groupId>
+  <parent>
+    <groupId>interop</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+  </parent>
   <artifactId>conditions</artifactId>
-  <version>1</version>
 
   <properties>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
-    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <interop.out>${project.basedir}/../../../build/interop/conditions</interop.out>
     <exec.mainClass>interop.Conditions</exec.mainClass>
   </properties>
 
@@ -17,17 +18,16 @@
     <dependency>
       <groupId>org.apache.rocketmq</groupId>
       <artifactId>rocketmq-filter</artifactId>
-      <version>5.5.0</version>
+      <version>${rocketmq.version}</version>
     </dependency>
   </dependencies>
 
   <build>
-    <directory>${project.basedir}/../../../build/interop/conditions</directory>
     <plugins>
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <version>3.5.0</version>
+        <version>3.7.0</version>
       </plugin>
     </plugins>
   </build>

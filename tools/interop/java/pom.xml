@@ -1,19 +1,17 @@
-<!-- InteropClient and its scenarios; each run of Maven builds them against one client version. -->
+<!-- InteropClient and its scenarios; each run of Maven builds them against one client version.
+     The same sources are built with -Drocketmq.version=4.9.8 as well. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
-  <groupId>interop</groupId>
+  <parent>
+    <groupId>interop</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+  </parent>
   <artifactId>java-client</artifactId>
-  <version>1</version>
-  <packaging>jar</packaging>
 
   <properties>
-    <!-- The same sources are built with -Drocketmq.version=4.9.8 as well. -->
-    <rocketmq.version>5.5.0</rocketmq.version>
-    <maven.compiler.release>17</maven.compiler.release>
-    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Sources for some versions alone. -->
     <interop.version>before5</interop.version>
-    <interop.out>${project.basedir}/target</interop.out>
   </properties>
 
   <dependencies>
@@ -45,55 +43,15 @@
   </profiles>
 
   <build>
-    <directory>${interop.out}</directory>
     <plugins>
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>build-helper-maven-plugin</artifactId>
-        <version>3.6.0</version>
-        <executions>
-          <execution>
-            <phase>generate-sources</phase>
-            <goals><goal>add-source</goal></goals>
-            <configuration>
-              <sources>
-                <source>${project.basedir}/../common</source>
-                <source>${project.basedir}/src/${interop.version}/java</source>
-              </sources>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.1</version>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.13.0</version>
         <configuration>
-          <compilerArgs>
-            <arg>-Xlint:all,-deprecation,-processing</arg>
-            <arg>-Werror</arg>
-          </compilerArgs>
+          <sources combine.children="append">
+            <source>${project.basedir}/src/${interop.version}/java</source>
+          </sources>
         </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
-        <executions>
-          <execution>
-            <phase>compile</phase>
-            <goals><goal>copy-dependencies</goal></goals>
-            <configuration>
-              <outputDirectory>${interop.out}/lib</outputDirectory>
-              <includeScope>runtime</includeScope>
-            </configuration>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>

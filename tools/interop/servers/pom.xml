@@ -1,15 +1,13 @@
 <!-- Apache's own NameServer and Broker as jars, for java_servers.sh. Nothing is compiled. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
-  <groupId>interop</groupId>
+  <parent>
+    <groupId>interop</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+  </parent>
   <artifactId>java-servers</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
-
-  <properties>
-    <rocketmq.version>5.5.0</rocketmq.version>
-    <interop.out>${project.basedir}/target</interop.out>
-  </properties>
 
   <dependencies>
     <dependency>
@@ -23,25 +21,4 @@
       <version>${rocketmq.version}</version>
     </dependency>
   </dependencies>
-
-  <build>
-    <directory>${interop.out}</directory>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
-        <executions>
-          <execution>
-            <phase>compile</phase>
-            <goals><goal>copy-dependencies</goal></goals>
-            <configuration>
-              <outputDirectory>${interop.out}/lib</outputDirectory>
-              <includeScope>runtime</includeScope>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-    </plugins>
-  </build>
 </project>
