@@ -81,19 +81,6 @@ SIM_TEST(MessageReader, ReadsTheFileOnceForQueuesWhoseMessagesAlternate) {
   store->Close(ctx).value();
 }
 
-SIM_TEST(MessageReader, SharesItsBlocksWithAReaderThatIsSeveralBlocksBehind) {
-  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
-  for (int i = 0; i < 200; ++i) {
-    store->Put(ctx, TestMessage("t", i % 2, std::string(4000, 'x'))).value();
-  }
-  Reopen(ctx, sim, store);
-  EXPECT_THAT(BodiesOf(ctx, *store, "t", 0), SizeIs(100));
-  const auto reads_of_first = store->Stats().cold_read_count;
-  EXPECT_THAT(BodiesOf(ctx, *store, "t", 1), SizeIs(100));
-  EXPECT_EQ(store->Stats().cold_read_count, reads_of_first);
-  store->Close(ctx).value();
-}
-
 SIM_TEST(MessageReader, ReadsMessagesThatLieFarApartOneByOne) {
   auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
   for (int i = 0; i < 60; ++i) {

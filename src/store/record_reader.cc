@@ -12,7 +12,7 @@ namespace {
 
 // Read beyond what was asked for: the next messages of this and of other queues are there.
 constexpr int64_t kReadAlong = 8 << 10;
-constexpr size_t kMostSharedBlocks = 128;
+constexpr size_t kMostSharedBlocks = 32;
 // A read from the page cache does not suspend, and one of this size delays all other requests.
 constexpr size_t kLongCopyBytes = 64 << 10;
 
@@ -56,13 +56,12 @@ const RecordReader::Block* RecordReader::FindShared(CommitLogOffset at, size_t s
   return found == shared_.end() ? nullptr : &*found;
 }
 
-// They take no more than a quarter of what the hot tail may. The readers of a topic's queues are
-// often a few pulls apart, and each would otherwise copy the messages of all the others again.
+// They take no more than a sixteenth of what the hot tail may.
 void RecordReader::Share(const Block& block) {
   if (shared_in_ != state_.hot.resets()) ForgetShared();
   shared_.push_front(block);
   shared_bytes_ += block.bytes.size();
-  const auto most_bytes = static_cast<size_t>(state_.options.hot_tail_size / 4);
+  const auto most_bytes = static_cast<size_t>(state_.options.hot_tail_size / 16);
   while (shared_.size() > kMostSharedBlocks || shared_bytes_ > most_bytes) {
     shared_bytes_ -= shared_.back().bytes.size();
     shared_.pop_back();

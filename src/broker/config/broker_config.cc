@@ -563,12 +563,11 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
               "both sizes shrink with this value. 0 means a quarter of maxMemoryBytes.",
               "bytes"},
              {.min = 0});
-  schema.Add(
-      "hotTailSize", c.hot_tail_size_bytes, kAtStart,
-      {"The most memory that the broker uses to cache the end of the CommitLog. While no "
-       "consumer lags, it uses 8 MiB. Consumers of older messages share a quarter as much again.",
-       "bytes"},
-      {.min = 0});
+  schema.Add("hotTailSize", c.hot_tail_size_bytes, kAtStart,
+             {"The most memory that the broker uses to cache the end of the CommitLog. While no "
+              "consumer lags, it uses 8 MiB.",
+              "bytes"},
+             {.min = 0});
   schema.Add("queueSnapshotFrom", c.queue_snapshot_from, kAtStart,
              "If the broker has at least this many queues, each checkpoint also saves a snapshot "
              "of them, which speeds up the next start.",
