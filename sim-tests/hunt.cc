@@ -306,6 +306,14 @@ void PrintShrinkCommand(uint64_t seed) {
   fmt::print("next: {} shrink --seed {}\n", program_invocation_name, seed);
 }
 
+void ListSeeds(const HuntOptions& options) {
+  uint64_t seed = options.first;
+  for (uint64_t i = 0; i < options.seeds; ++i, seed += options.step) {
+    seed = NextSeedWithTraits(options, seed);
+    fmt::print("{}\n", seed);
+  }
+}
+
 bool Hunt(const HuntOptions& options, Results& results) {
   return Hunter(options).Run(results);
 }

@@ -36,5 +36,7 @@ struct HuntOptions {
 // then, and the sums: of the work, of the marks, and of the red seeds by their causes (REPLAY-4).
 // True if every seed ran, without a violation, and each had acknowledged messages and faults.
 bool Hunt(const HuntOptions& options, Results& results);
+// Prints the seeds that Hunt would run, one a line.
+void ListSeeds(const HuntOptions& options);
 
 }  // namespace rmq::simtest

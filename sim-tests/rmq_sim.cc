@@ -225,8 +225,12 @@ int HuntIn(HuntOptions options, Arguments& arguments, Results& results) {
   }
   options.policy = TakePolicy(arguments, !options.scripts.empty());
   options.marks = arguments.Take("marks").has_value();
+  const bool only_lists = arguments.Take("list").has_value();
+  if (only_lists && options.minutes > 0) arguments.Refuse("list", "needs --seeds, not --minutes");
   if (!arguments.wrong().empty()) return Refuse(arguments);
-  return Hunt(options, results) ? 0 : 1;
+  if (!only_lists) return Hunt(options, results) ? 0 : 1;
+  ListSeeds(options);
+  return 0;
 }
 
 int HuntMany(Arguments& arguments, Results& results) {

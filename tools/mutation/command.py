@@ -4,6 +4,7 @@
   tools/mutation_score src/ha src/broker/broker.cc
                                                 mutants of these folders and files
   tools/mutation_score --commits HEAD~5..HEAD   mutants of the lines that these commits changed
+  tools/mutation_score --with sites src/ha      only with seeds that have these traits
   tools/mutation_score --rerun src/ha/node.cc:40:7:if-false …
                                                 these mutants of the last build, each alone
 
@@ -37,6 +38,7 @@ def parse_options() -> argparse.Namespace:
     add("--sample-seed", type=int, default=1, help="another number draws another sample")
     add("--rerun", nargs="+", metavar="NAME", help="runs these mutants without a new build")
     add_trial_options(parser, seeds=300)
+    add("--with", dest="traits", metavar="TRAITS", help="as for rmq-sim hunt: only such seeds")
     add("--json", type=pathlib.Path, metavar="FILE", help="writes the results, with each kill")
     options = parser.parse_args()
     if options.rerun and (options.places or options.commits):
@@ -65,6 +67,15 @@ def build_chosen_code(options: argparse.Namespace) -> list[Mutant]:
     return chosen
 
 
+def choose_seeds(simulator: Simulator, options: argparse.Namespace) -> list[int]:
+    traits = ["--with", options.traits] if options.traits else []
+    listed = simulator.command([], "hunt", "--list", "--first", str(options.first),
+                               "--seeds", str(options.seeds), *traits)
+    if listed.returncode != 0:
+        raise Trouble(listed.stdout.strip())
+    return [int(seed) for seed in listed.stdout.split()]
+
+
 def main() -> None:
     options = parse_options()
     if options.rerun:
@@ -79,7 +90,7 @@ def main() -> None:
     slot_count = max(mutant.slot for mutant in build.last_build()) + 1
     simulator = Simulator(build.TREE.program, slot_count, build.TREE.home / "runs")
     trial = Trial[Mutant](simulator.run, options.jobs, 1 if options.rerun else options.together)
-    trial.record(range(options.first, options.first + options.seeds), sample)
+    trial.record(choose_seeds(simulator, options), sample)
     trial.hunt(trial.green)
     summary = report.summarize(trial, population)
     print("\n".join(report.lines(summary, with_kills=bool(options.rerun))))
