@@ -133,7 +133,7 @@ RC_GTEST_PROP(Compression, SurvivesDamage, (const std::string& body, uint16_t at
     std::string packed = Packed(type, body);
     packed[at % packed.size()] = static_cast<char>(byte);
     const auto unpacked = Decompress(type, AsBytes(packed), 10'000);
-    RC_ASSERT(!unpacked.has_value() || unpacked->size() <= 10'000);
+    RC_ASSERT(unpacked.value_or("").size() <= 10'000U);
   }
 }
 

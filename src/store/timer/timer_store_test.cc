@@ -576,11 +576,12 @@ SIM_TEST(TimerStore, TakesOverFromAJavaBrokerWithAnotherPrecision) {
 SIM_TEST(TimerStore, TakesOverTheFilesOfAJavaBroker) {
   RunForAWhile(ctx, sim);
   std::string check = sim.disk().ReadFile("store/config/timercheck").value();
-  check[55] = static_cast<char>(check[55] + 1);  // the counter of its version
+  ++check[31];  // the master's queue offset
+  ++check[55];  // the counter of its version
   sim.disk().WriteFile("store/config/timercheck", check);
   // The last unit has not got to the wheel.
   std::string wheel = sim.disk().ReadFile("store/timerwheel").value();
-  const int64_t slot = DecodeTimerCheckpoint(AsBytes(check))->read_until.ms / 1000 + 5;
+  const int64_t slot = DecodeTimerCheckpoint(AsBytes(check)).value().read_until.ms / 1000 + 5;
   wheel.replace(static_cast<size_t>(slot % 256 * 32), 32, std::string(32, '\0'));
   sim.disk().WriteFile("store/timerwheel", wheel);
   ExpectTheRest(ctx, sim);
