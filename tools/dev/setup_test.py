@@ -10,6 +10,10 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LISTED = re.findall(r"^[a-z][^\s{]*(?=\s)", (ROOT / "tools/packages.txt").read_text(), re.M)
 UNVERSIONED = [name for name in LISTED if not name.endswith("-22")]
+# What each tool prints when it is asked for its version.
+TOOLS = {"g++": "16.2.0", "cmake": "cmake version 4.4.4", "python3": "Python 3.15.1",
+         "javac": "javac 25", "mvn": "Apache Maven 3.10.3", "node": "v26.15.1", "npm": "11.6.2",
+         "go": "go version go1.27.5 linux/amd64"}
 
 
 def boost(version):
@@ -38,6 +42,11 @@ class MockSystem(unittest.TestCase):
 
 
 class Setup(MockSystem):
+    def setUp(self):
+        super().setUp()
+        for name, version in TOOLS.items():
+            self.mock(name, f"echo {version}")
+
     def mock_apt(self, offered, installed=()):
         """Like a fresh system's, this apt knows no package before its first update."""
         (self.home / "mirror").write_text("".join(f"{name}\n" for name in UNVERSIONED + offered))
@@ -58,8 +67,8 @@ class Setup(MockSystem):
                        printf 'installed %s\n' "$@" | grep -v -e ' -' -e ' install$' >> ~/status ;;
             esac""")
 
-    def setup(self, group):
-        return self.run_here(ROOT / "tools/setup", group)
+    def setup(self, *groups):
+        return self.run_here(ROOT / "tools/setup", *groups)
 
     def assert_installs(self, group, versioned):
         done = self.setup(group)
@@ -98,9 +107,37 @@ class Setup(MockSystem):
         self.assertIn("libboost-dev, 1.81 or later", done.stderr)
         self.assertEqual((self.home / "calls").read_text(), "update\n")
 
+    def test_each_old_or_missing_tool_is_named_once_and_apt_is_not_called(self):
+        self.mock_apt(boost("1.81") + llvm(22))
+        self.mock("g++", "echo 12.2.0")
+        self.mock("python3", "echo Python 3.9.2")
+        self.mock("mvn", "echo JAVA_HOME names no Java 8.0; exit 1")
+        (self.home / "node").unlink()
+        done = self.setup("build", "lint", "interop", "browser")
+        self.assertEqual(done.returncode, 1)
+        self.assertEqual(done.stderr.splitlines()[1:], [
+            f"  g++ 16 or later: {self.home}/g++ has version 12.2.0",
+            f"  python3 3.15 or later: {self.home}/python3 has version 3.9.2",
+            "  node 26 or later: it is not on the PATH",
+            f"  mvn 3.10 or later: '{self.home}/mvn --version' fails"])
+        self.assertFalse((self.home / "calls").exists())
+
+    def test_the_listed_version_of_a_tool_and_later_ones_pass(self):
+        self.mock_apt(boost("1.81") + llvm(22))
+        self.mock("cmake", "echo cmake version 4.10.0")
+        self.mock("g++", "echo 17.0.1")
+        self.mock("mvn", r"printf '\e[1mApache Maven 3.10.0\e[m'")  # in bold
+        done = self.setup("build", "lint", "interop")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+    def test_running_the_servers_needs_no_python_java_go_or_node(self):
+        self.mock_apt(boost("1.81") + llvm(22))
+        for name in TOOLS.keys() - {"g++", "cmake"}:
+            (self.home / name).unlink()
+        self.assert_installs("run", [*boost("1.81"), "clang-22"])
+
     def test_without_apt_just_what_is_missing_is_named(self):
-        for name in ("g++", "cmake", "protoc"):
-            self.mock(name)
+        self.mock("protoc")
         self.mock("c++", "! grep -q yaml.h")
         done = self.setup("run")
         self.assertEqual(done.returncode, 1)
@@ -108,7 +145,7 @@ class Setup(MockSystem):
                          ["  ninja-build, for ninja", "  libyaml-dev, for <yaml.h>"])
 
     def test_without_apt_a_complete_system_passes(self):
-        for name in ("g++", "c++", "cmake", "ninja", "protoc", "git", "python3"):
+        for name in ("c++", "ninja", "protoc", "git"):
             self.mock(name)
         done = self.setup("build")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
