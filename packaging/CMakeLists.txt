@@ -27,6 +27,11 @@ rmq_program(NAME orders SRCS try/orders.cc DEPS rocketmq::rocketmq)
 if(NOT RMQ_CLIENT_ONLY)
   set(programs mqnamesrv mqbroker mqcontroller mqproxy mqfiltersrv mqstandalone mqadmin mqconsole storectl)
   add_dependencies(installed ${programs})
+  if(NOT RMQ_ARCHIVE)
+    # debian/build puts the compiler's libstdc++ there. Linking it statically makes programs crash at
+    # their start, because jemalloc, fmt and Boost load the shared one as well.
+    set_property(TARGET ${programs} APPEND PROPERTY LINK_OPTIONS "LINKER:-rpath,$ORIGIN/../lib/rocketmq")
+  endif()
   install(TARGETS ${programs} DESTINATION bin COMPONENT servers OPTIONAL)
   install(DIRECTORY monitoring DESTINATION share/rocketmq COMPONENT servers
     PATTERN "*_test.yml" EXCLUDE)

@@ -294,6 +294,14 @@ def test_packages_and_library_serve_their_users(
         (machine.root / "etc/passwd").read_text().splitlines()[-1].split(":")[::6],
         ["rocketmq", "/usr/sbin/nologin"],
     )
+    for program in (machine.root / "usr/bin").iterdir():
+        # A machine that only runs the package has older ones.
+        loaded = re.findall(r"lib(?:stdc\+\+|gcc_s)\S* => (\S+)", run("ldd", program))
+        expect(
+            f"{program.name} loads the package's libstdc++ and libgcc_s",
+            [pathlib.Path(path).resolve().parent for path in loaded],
+            [(machine.root / "usr/lib/rocketmq").resolve()] * 2,
+        )
     check_units(machine)
 
     run("cmake", "--install", ROOT / "build" / preset, "--prefix", work / "prefix")
