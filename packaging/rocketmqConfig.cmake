@@ -3,6 +3,13 @@ if(TARGET rocketmq::rocketmq)
   return()
 endif()
 
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  set(rocketmq_NOT_FOUND_MESSAGE
+      "it needs g++ 16 or later, but ${CMAKE_CXX_COMPILER} has version ${CMAKE_CXX_COMPILER_VERSION}")
+  set(rocketmq_FOUND FALSE)
+  return()
+endif()
+
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 

@@ -1,5 +1,5 @@
 # A project of a user's, for `tools/system_test packages`. With -DROCKETMQ_GIT=URL it fetches the library; else it finds it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(orders LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 17)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
