@@ -88,7 +88,7 @@ def test_contents_match_the_checksum_and_need_no_library(archive: Path, top: Pat
 def test_licences_are_whole_and_have_versions(top: Path) -> None:
     table = (top / "licenses/README.md").read_text()
     names = re.findall(r"^\| (\S+) \| \d\S+ \|", table, re.MULTILINE)
-    assert set(names) >= {"glibc", "gcc-12", "openssl", "jemalloc", "protobuf", "libisal", "fmtlib"}
+    assert set(names) >= {"glibc", "gcc", "openssl", "jemalloc", "protobuf", "libisal", "fmtlib"}
     for name in names:
         text = (top / f"licenses/{name}.txt").read_text()
         assert "copyright" in text.lower(), name
