@@ -1,8 +1,10 @@
 # An image with the servers and tools (docs/installing.md). `tools/package --image` builds the same
 # without a daemon.
-FROM debian:12-slim AS build
+FROM gcc:16-trixie AS build
+COPY --from=python:3.15-trixie /usr/local/ /usr/local/
+RUN ldconfig && pip install --no-cache-dir 'cmake==4.4.*'
 COPY tools/setup tools/packages.txt /src/tools/
-RUN /src/tools/setup build archive "archive-$(uname -m)"
+RUN /src/tools/setup build archive
 COPY . /src
 RUN /src/packaging/image/layer "$(/src/tools/package --archive)" /layer.tar \
     && mkdir /rootfs && tar --extract --file /layer.tar --directory /rootfs
