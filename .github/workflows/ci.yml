@@ -18,30 +18,23 @@ jobs:
   ci:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
-    container:
-      image: debian:12
-      # The system tests create network and mount namespaces, and the runtime's tests use io_uring.
-      # Docker allows neither by default. --init reaps the servers that the tests kill.
-      options: --privileged --init
-    env:
-      LANG: C.UTF-8
     steps:
-      # Without git, the checkout has no repository, and .ci/run derives its seeds from the commit.
-      - name: Install git
-        run: |
-          apt-get update -qq
-          apt-get install -y -qq --no-install-recommends ca-certificates git zstd
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Keep the caches of the compiler, the linters and Maven
-        uses: actions/cache@v4
+        uses: actions/cache@v6
         with:
-          path: |
-            ~/.cache/ccache
-            ~/.cache/rocketmq-cpp
-            /root/.m2/repository
+          path: ~/caches
           key: ci-${{ github.sha }}
           restore-keys: ci-
-      - run: .ci/run
+      - run: docker build --tag tools - < .github/Dockerfile
+      # The system tests create network and mount namespaces, and the runtime's tests use io_uring.
+      # Docker allows neither by default. --init reaps the servers that the tests kill.
+      - name: Run .ci/run
+        run: |
+          sudo install -d ~/caches/cache ~/caches/maven
+          sudo chown -R root: ~/caches
+          docker run --rm --privileged --init --volume "$PWD:/src" \
+            --volume ~/caches/cache:/root/.cache --volume ~/caches/maven:/root/.m2 tools .ci/run
+          sudo chown -R "$USER:" ~/caches

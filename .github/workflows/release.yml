@@ -12,28 +12,18 @@ permissions:
 jobs:
   build:
     name: ${{ matrix.name }}
-    runs-on: ubuntu-24.04
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 180
-    container:
-      image: debian:12
     strategy:
       fail-fast: false
       matrix:
         include:
           # --image builds the archive first, and leaves both in build/packages.
-          - { name: linux-x86_64, arguments: --image x86_64 }
-          - { name: linux-aarch64, arguments: --image aarch64 }
-          - { name: debian, arguments: optimized }
-    env:
-      LANG: C.UTF-8
+          - { name: linux-x86_64, runner: ubuntu-24.04, arguments: --image }
+          - { name: linux-aarch64, runner: ubuntu-24.04-arm, arguments: --image }
+          - { name: debian13, runner: ubuntu-24.04, arguments: optimized }
     steps:
-      # The archive's files get the time of the commit, so the checkout needs a repository.
-      - name: Install git
-        run: |
-          apt-get update -qq
-          apt-get install -y -qq --no-install-recommends ca-certificates git
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check that the tag names the version of the source
@@ -44,9 +34,12 @@ jobs:
             exit 1
           fi
           echo "RMQ_VERSION=$version" >> "$GITHUB_ENV"
-      - run: tools/setup
-      - run: tools/package ${{ matrix.arguments }}
-      - uses: actions/upload-artifact@v4
+      - run: docker build --tag tools - < .github/Dockerfile
+      - name: Build the packages
+        run: |
+          docker run --rm --env RMQ_VERSION --volume "$PWD:/src" tools \
+            sh -c 'tools/setup && tools/package ${{ matrix.arguments }}'
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.name }}
           path: build/packages/*
@@ -59,7 +52,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: packages
           merge-multiple: true
