@@ -2,6 +2,7 @@
 cmake_minimum_required(VERSION 4.4)
 project(orders LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # The scan would add flags, which the test compares.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 enable_testing()
 

@@ -217,9 +217,10 @@ def build_project(work: pathlib.Path, name: str, *options: str) -> pathlib.Path:
         if entry["file"] == str(work / "project/orders.cc")
     ]
     expect(
+        # C++20 is the default of g++ 16, so it replaces the project's C++17 without a flag.
         f"{name} adds to a program's flags C++20 and one directory",
         [word for word in command.split() if word.startswith("-")],
-        ["-isystem", "-Wpedantic", "-std=gnu++20", "-o", "-c"],
+        ["-isystem", "-Wpedantic", "-o", "-c"],
     )
     link = run("ninja", "-C", build, "-t", "commands", "orders").splitlines()[-1]
     expect(
