@@ -206,6 +206,8 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
                 "cleanBrokerMetadata", "getControllerConfig", "updateControllerConfig"});
   // These are tried in src/apps/mqadmin/recovery_test.cc.
   tried.insert({"listRecoverable", "recoverMessages"});
+  // These are tried in sites_test.cc.
+  tried.insert({"siteStatus", "switchSite", "takeOverSite"});
   // These are tried in catalog_test.cc.
   tried.insert({"catalogStatus", "joinCatalog", "moveCatalog"});
   EXPECT_EQ(tried, SubcommandsIn(desk.Ok("help")));

@@ -192,6 +192,22 @@ SITES_TEST(AnOldMasterStepsDownAfterATakeoverInTheMiddleOfASwitch, 1) {
   EXPECT_EQ(s.Send(old_master, "late"), ResponseCode::kServiceNotAvailable);
 }
 
+SIM_TEST(DLedgerSites, EachCommandPrintsOneJsonValue) {
+  TwoSites s(ctx, sim, GroupMode::kDLedger);
+  s.Begin();
+  const auto json_of = [&](const std::string& line) {
+    const std::string said = s.Mqadmin(line + " -c sim --json");
+    EXPECT_THAT(said, StartsWith("exit 0: "));
+    EXPECT_TRUE(wire::ParseJson(said.substr(said.find(':') + 1)).has_value()) << said;
+    return said;
+  };
+  EXPECT_THAT(json_of("siteStatus"), HasSubstr(R"("home":"east","generation":0)"));
+  EXPECT_THAT(json_of("switchSite -z west"), HasSubstr(R"("done":true)"));
+  s.AwaitComplete();
+  s.Kill("west");
+  EXPECT_THAT(json_of("takeOverSite -z east --acceptLoss"), HasSubstr(R"("done":true,"loss":{)"));
+}
+
 // SITE-22. Without TLS and a secret, a connection takes half as many round trips.
 SITES_TEST(ASwitchSucceedsOverARoundTripOf450Milliseconds, 1) {
   s.Begin();
