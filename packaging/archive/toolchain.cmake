@@ -24,4 +24,6 @@ set(CMAKE_CXX_FLAGS_INIT "-ffunction-sections -fdata-sections")
 # -B: a cross compiler has a glibc of its own, which gets no security updates.
 set(CMAKE_EXE_LINKER_FLAGS_INIT
     "-static-pie -Wl,--gc-sections -B\"${RMQ_SYSROOT}/usr/lib/${RMQ_ARCHIVE}-linux-gnu\"")
+# On Debian 13, liblz4.a and libcrypto.a need these.
+set(CMAKE_CXX_STANDARD_LIBRARIES_INIT "-lxxhash -lzstd -lz")
 set(RMQ_MOLD OFF CACHE FILEPATH "The cross compiler comes with GNU ld")
