@@ -31,7 +31,10 @@ class SitesDesk : public ReplicaScenario {
   }
 
   void Part() { sim_.Partition(group().MachinesAt("east"), group().MachinesAt("west")); }
-  void Join() { sim_.EndPartition(group().MachinesAt("east"), group().MachinesAt("west")); }
+  void Join() { sim_.Heal(); }
+  void CutOffFromNameServer(const std::string& site) {
+    sim_.Partition(group().MachinesAt(site), {&name_servers().name_server_machine(0)});
+  }
   void Kill(const std::string& site) {
     for (int member = 0; member < group().size(); ++member) {
       if (group().SiteOf(member) == site) group().Kill(member);
@@ -172,6 +175,7 @@ SITES_PAGE_TEST(AHomeThatIsCutOffCountsItsLossAndReturnsWithSavedRecords) {
   const Answer plan = s.desk->Get("sites/sim/plan?site=west&forced=true");
   EXPECT_EQ(plan["items.0.loss.messages"] + " " + plan["items.0.loss.estimate"], "2 false");
 
+  s.CutOffFromNameServer("east");  // Otherwise its master would step down (SITE-18).
   s.Move("takeover", s.ConfirmedTakeover("west"));
   const Answer parted = s.desk->Get("sites");
   EXPECT_EQ(parted["items.0.home"], "west");
