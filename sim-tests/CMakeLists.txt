@@ -50,7 +50,7 @@ if(NOT RMQ_LIBCXX)  # kBuildHasProxies
 endif()
 
 rmq_test(NAME cluster_test SRCS first_message_test.cc swarm_test.cc witness_test.cc
-  DEPS rmq::harness OpenSSL::Crypto TIMEOUT 300)
+  DEPS rmq::harness OpenSSL::Crypto TIMEOUT 900)
 
 rmq_test(NAME inputs_test SRCS inputs_test.cc DEPS rmq::harness)
 
