@@ -74,6 +74,17 @@ SITES_TEST(ASwitchIsRefusedWhileAMemberOfTheSiteIsDown, 1) {
   EXPECT_EQ(s.AwaitMaster(), master);
 }
 
+// SITE-20.
+SIM_TEST(DLedgerSites, ASwitchNeedsOnlyAMajorityOfTheOldHome) {
+  TwoSites s(ctx, sim, GroupMode::kDLedger);
+  const int master = s.Begin();
+  const std::vector<std::string> sent = s.SendMany(master, "m", 3);
+  s.group().Kill(master == 0 ? 1 : 0);
+  s.SleepFor(seconds(5));
+  EXPECT_THAT(s.Mqadmin("switchSite -c sim -z west"), StartsWith("exit 0: "));
+  EXPECT_EQ(s.Read(s.MasterAt("west")), sent);
+}
+
 // SITE-21. The master is killed at another moment of the switch for each seed.
 SITES_TEST(AnInterruptedSwitchIsFinishedByRepeatingIt, 12) {
   const int master = s.Begin();

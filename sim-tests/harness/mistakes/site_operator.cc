@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "client/admin/admin.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/sites.h"
 #include "harness/occasions.h"
@@ -109,6 +110,24 @@ void SiteOperator::Switch(Context& ctx) {
   InterruptMove(ctx, /*is_forced=*/false);
   Move(ctx, /*is_forced=*/false);
   home_ = OtherSite(home_);
+  CheckRoutesShowHome(ctx);
+}
+
+// ORACLE-130.
+void SiteOperator::CheckRoutesShowHome(Context& ctx) {
+  const std::string fault = WaitUntilFine(ctx, kSiteServes, [&]() -> std::string {
+    const Result<wire::ClusterInfo> info = client::FetchClusterInfo(ctx, client_);
+    if (!info.has_value()) return info.error().ToString();
+    for (const Runbook* runbook : runbooks_) {
+      const std::string name = Cluster::BrokerName(runbook->broker());
+      const auto group = info->broker_addr_table.find(name);
+      if (group == info->broker_addr_table.end() || group->second.zone_name != home_) {
+        return fmt::format("{} lacks the zone {} in {}", name, home_, wire::ToJson(*info));
+      }
+    }
+    return {};
+  });
+  if (!fault.empty()) cluster_.oracle().Report("I11", "after a switch: " + fault);
 }
 
 // In half of the cases a first command ends early, and a member of the new site is killed.

@@ -31,6 +31,7 @@ class SiteOperator {
   void KillHome();
   void StartSite(std::string_view site);
   void InterruptMove(Context& ctx, bool is_forced);
+  void CheckRoutesShowHome(Context& ctx);
   void Move(Context& ctx, bool is_forced);
 
   Cluster& cluster_;
