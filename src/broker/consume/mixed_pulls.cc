@@ -90,12 +90,18 @@ Result<MixedPulls::Read> MixedPulls::ReadFor(Context& ctx, const PullRequest& pu
   Sorting sorting = BeginSorting(pull);
   const GroupQueue& queue = sorting.queue;
   if (const QueueReading* reading = ContinuedReading(sorting);
-      reading != nullptr && reading->rewind_to.value_or(INT64_MAX) < sorting.from) {
-    RMQ_REACHED("broker: a member is sent back to an owed message");
-    OwedProgress& progress = owed_.ProgressOf(queue);
-    progress.rewound_to = reading->rewind_to;
-    progress.reading.reset();
-    return Read{.rewind_to = QueueOffset{progress.rewound_to.value_or(0)}};
+      reading != nullptr && reading->rewind_to.has_value()) {
+    // A purge or retention may have removed the owed message since.
+    const QueueOffset to =
+        std::max(QueueOffset{*reading->rewind_to},
+                 store_.MinOffset(queue.topic, queue.queue_id).value_or(QueueOffset{}));
+    if (to.value < sorting.from) {
+      RMQ_REACHED("broker: a member is sent back to an owed message");
+      OwedProgress& progress = owed_.ProgressOf(queue);
+      progress.rewound_to = to.value;
+      progress.reading.reset();
+      return Read{.rewind_to = to};
+    }
   }
   sorting.consumed_until = ConsumedUntil(sorting);
   int64_t start = sorting.from;
