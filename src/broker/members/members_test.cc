@@ -46,12 +46,13 @@ class TestMember : public TestClient {
     Ask(broker_,
         RawRequest(RequestCode::kUnregisterClient, {{"clientID", id_}, {"consumerGroup", "G"}}));
   }
-  void LockQueue() {
-    RemotingCommand lock = wire::MakeRequest(RequestCode::kLockBatchMq);
+  void LockQueue(RequestCode code = RequestCode::kLockBatchMq) {
+    RemotingCommand lock = wire::MakeRequest(code);
     lock.body = Bytes::Copy(wire::ToJson(wire::LockBatchRequestBody{
         .client_id = id_, .consumer_group = "G", .mq_set = {{"T", "broker-a", 0}}}));
     Ask(broker_, std::move(lock));
   }
+  void UnlockQueue() { LockQueue(RequestCode::kUnlockBatchMq); }
   // Pulls queue 0 from `next` on, as a push consumer does: without its filter.
   Bodies Pull(const std::string& topic = "T") {
     last =
@@ -454,6 +455,19 @@ SIM_TEST(OrderedMembers, WaitOnceAndThenMakeDeadLetters) {
   desk.PutAll({"B2", "A3"});
   EXPECT_THAT(desk.old.Pull(), ElementsAre("A3"));
   EXPECT_THAT(desk.DeadLetters(), ElementsAre("B0", "B2"));
+}
+
+// MEMBERS-10, seed 37390640075.
+SIM_TEST(OrderedMembers, StayOrderedBetweenTwoHoldersOfTheirLocks) {
+  Rollout desk(ctx, sim);
+  desk.MakePushConsumer();
+  desk.old.LockQueue();
+  desk.old.UnlockQueue();
+  desk.Wait(seconds(1));
+  desk.PutAll({"A0", "B1", "A2"});
+  EXPECT_THAT(desk.old.Pull(), ElementsAre("A0"));
+  desk.Wait(seconds(2));
+  EXPECT_THAT(desk.fresh.sent, IsEmpty());
 }
 
 // MEMBERS-10, MEMBERS-16: a tag is removed.

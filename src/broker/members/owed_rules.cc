@@ -11,7 +11,7 @@ namespace rmq::broker {
 bool ConsumesInOrder(Metadata& metadata, std::string_view group) {
   const wire::SubscriptionGroupConfig* settings = metadata.groups().FindAdmitted(group);
   return (settings != nullptr && settings->consume_message_orderly) ||
-         metadata.queue_locks().AnyHeld(group);
+         metadata.queue_locks().AnyHeldRecently(group);
 }
 
 bool DiffersFromKnownFilter(const GroupFilters* group, std::string_view topic,

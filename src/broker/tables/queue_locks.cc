@@ -100,6 +100,7 @@ void QueueLocks::ReleaseLapsed() {
 void QueueLocks::ApplyChange(LocksChange change, const RecordInfo& record) {
   stopped_at_ms_.reset();  // The broker has run since, and a full disk has kept the old file.
   Holders& holders = locks_[change.group];
+  const bool had_locks = !holders.empty();
   for (const MessageQueue& queue : change.release) {
     const auto holder = holders.find(queue);
     if (holder == holders.end() || holder->second.client_id != change.client_id) continue;
@@ -112,6 +113,12 @@ void QueueLocks::ApplyChange(LocksChange change, const RecordInfo& record) {
                       .granted_at = record.offset.value,
                       .until = clock_.Now() + kLockLifetime};
   }
+  if (holders.empty() && had_locks) {
+    const Tick now = clock_.Now();
+    std::erase_if(unlocked_at_,
+                  [&](const auto& group) { return now - group.second > kLockLifetime; });
+    unlocked_at_[change.group] = now;
+  }
   if (holders.empty()) locks_.erase(change.group);
   MarkChanged();
 }
@@ -121,6 +128,12 @@ bool QueueLocks::AnyHeld(std::string_view group) const {
   return holders != locks_.end() && std::ranges::any_of(holders->second, [&](const auto& lock) {
            return IsHeld(lock.second);
          });
+}
+
+bool QueueLocks::AnyHeldRecently(std::string_view group) const {
+  const auto unlocked = unlocked_at_.find(group);
+  return locks_.contains(group) ||
+         (unlocked != unlocked_at_.end() && clock_.Now() - unlocked->second <= kLockLifetime);
 }
 
 void QueueLocks::NoteStop() {

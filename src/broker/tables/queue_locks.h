@@ -95,6 +95,8 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
 
   // Whether somebody holds a queue of `group` now: it consumes in order.
   [[nodiscard]] bool AnyHeld(std::string_view group) const;
+  // The same, but also for kLockLifetime after its last lock has ended.
+  [[nodiscard]] bool AnyHeldRecently(std::string_view group) const;
   [[nodiscard]] size_t group_count() const { return locks_.size(); }
 
   void BecomeMaster(int64_t term) override;
@@ -118,7 +120,8 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
 
   Proposer& proposer_;
   const runtime::Clock& clock_;
-  std::map<std::string, Holders, std::less<>> locks_;  // by group
+  std::map<std::string, Holders, std::less<>> locks_;     // by group
+  std::map<std::string, Tick, std::less<>> unlocked_at_;  // by group: when its last lock ended
   // The group, client id and queue of each release that is proposed and not yet applied.
   std::multiset<std::tuple<std::string, std::string, MessageQueue>, std::less<>> releasing_;
   std::optional<int64_t> stopped_at_ms_;
