@@ -565,6 +565,15 @@ SIM_TEST(PoppingMembers, LeaveAMessageForTheOneThatSelectsIt) {
   EXPECT_EQ(got[0].reconsume_times, 0);
 }
 
+// MEMBERS-15, seed 762463143139.
+SIM_TEST(PoppingMembers, GetAMessageAgainThatLiesInFrontOfAnOwedOne) {
+  Rollout desk(ctx, sim);
+  desk.PutAll({"A0", "B1"}, Property("__SHARDINGKEY", "x"));
+  EXPECT_THAT(desk.PopBodies({.exp = "A", .order = true}), ElementsAre("A0"));
+  desk.Wait(seconds(11));
+  EXPECT_THAT(desk.PopBodies({.exp = "A", .order = true}), ElementsAre("A0"));
+}
+
 // MEMBERS-15.
 SIM_TEST(PoppingMembers, HoldBackOnlyTheMessageGroupOfAnOwedMessage) {
   Rollout desk(ctx, sim);

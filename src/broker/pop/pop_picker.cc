@@ -375,20 +375,21 @@ Result<void> PopPicker::PickInOrder(Picking& picking, const PopTarget& target) {
   const int64_t begun = queue->begun();
   Order order = OrderOf(picking.pop, *queue);
   std::set<uint32_t> failed;  // POP-18: message groups of which the batch has a failed message
+  // A ready message may lie in front of the rejected one that has put its group into order.blocked.
+  std::set<uint32_t> stopped;
   for (const Lease& lease : order.ready) {
     const bool has_failed = EarlierAttempts(picking.pop, lease) > 0;
-    if (!has_failed && failed.contains(lease.message_group)) {
-      order.blocked.insert(lease.message_group);
-    }
-    if (order.blocked.contains(lease.message_group)) continue;
+    if (!has_failed && failed.contains(lease.message_group)) stopped.insert(lease.message_group);
+    if (stopped.contains(lease.message_group)) continue;
     RMQ_TRY(const Redelivery outcome, Redeliver(picking, target, lease));
     if (outcome == Redelivery::kNotNow) return {};
-    if (outcome == Redelivery::kRejected) order.blocked.insert(lease.message_group);
+    if (outcome == Redelivery::kRejected) stopped.insert(lease.message_group);
     if (outcome == Redelivery::kInBatch && has_failed) failed.insert(lease.message_group);
   }
   queue = leases_.Find(target.key, target.queue_id);
   if (queue == nullptr || queue->begun() != begun) return {};
   order.blocked.merge(failed);
+  order.blocked.merge(stopped);
   return PickNew(picking, target, order.blocked);
 }
 
