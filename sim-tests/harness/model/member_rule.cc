@@ -156,9 +156,10 @@ void MemberRule::Answered(const Exchange& call, const wire::RemotingCommand& res
   ReadAnswered(call, response);
   const bool is_heard =
       call.node == broker.master && response.response_code() == wire::ResponseCode::kSuccess;
-  // The log commits its records in order.
+  // The log commits its records in order, but a full or failing disk may have refused one.
   if (is_heard && call.code() == wire::RequestCode::kSendMessageV2 &&
-      broker.uncommitted.has_value() && broker.uncommitted->until < call.began.at) {
+      broker.uncommitted.has_value() && broker.uncommitted->until < call.began.at &&
+      !cluster_.broker_machine(broker.master).disk().HadFaultSince(broker.uncommitted->from)) {
     broker.uncommitted.reset();
   }
   const auto seats = broker.seats.find(call.connection);
