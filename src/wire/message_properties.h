@@ -5,6 +5,7 @@
 // is no pair is skipped, as every client does (MSG-20 to MSG-24).
 #pragma once
 
+#include <cstdint>
 #include <iterator>
 #include <optional>
 #include <string>
