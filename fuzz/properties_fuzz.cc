@@ -1,4 +1,6 @@
 // The view and the list agree on what a properties text says, and what the list writes, it reads.
+#include <cstdint>
+
 #include "base/assert.h"
 #include "wire/message_properties.h"
 

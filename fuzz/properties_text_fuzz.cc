@@ -1,4 +1,5 @@
 // Java's .properties text. What is read is written and read again.
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
