@@ -51,7 +51,7 @@ class FieldKeeper final : public SignatureCheck {
  public:
   explicit FieldKeeper(std::deque<std::vector<ExtFields::Field>>& kept) : kept_(kept) {}
   [[nodiscard]] std::string_view user_name() const override { return "any"; }
-  [[nodiscard]] bool Accepts(std::span<const ExtFields::Field> fields,
+  [[nodiscard]] bool Accepts(RequestCode /*code*/, std::span<const ExtFields::Field> fields,
                              rmq::Slice /*body*/) const override {
     kept_.emplace_back(fields.begin(), fields.end());
     return true;
@@ -72,7 +72,8 @@ void CheckInPlace(rmq::Slice input) {
     const RemotingCommand command = DecodeFrame(run.Share(view.frame)).value();
     if (view.is_verified) {
       const ExtFields& fields = command.ext_fields;
-      RMQ_ASSERT(!view.is_proxied);
+      RMQ_ASSERT(view.proxy_fields.proxied_for == fields.Find(kProxiedField));
+      RMQ_ASSERT(!view.is_proxied || view.proxy_fields.client_proof == fields.Find(kProofField));
       RMQ_ASSERT(verified.front() == std::vector(fields.begin(), fields.end()));
       verified.pop_front();
     }

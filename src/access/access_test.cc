@@ -31,7 +31,7 @@ wire::RemotingCommand SignedByAlice() {
 TEST(UserSignatureCheck, AcceptsOnlyWhatItsUserHasSignedAsAClient) {
   const auto accepts = [](const Credentials& user, const wire::RemotingCommand& request) {
     const std::vector fields(request.ext_fields.begin(), request.ext_fields.end());
-    return UserSignatureCheck(user).Accepts(fields, request.body.view());
+    return UserSignatureCheck(user).Accepts(request.request_code(), fields, request.body.view());
   };
   EXPECT_TRUE(accepts({"alice", "secret"}, SignedByAlice()));
   EXPECT_FALSE(accepts({"alice", "other"}, SignedByAlice()));
@@ -42,6 +42,23 @@ TEST(UserSignatureCheck, AcceptsOnlyWhatItsUserHasSignedAsAClient) {
   const Credentials inner{std::string(kBindingPrefix.substr(0, 8)), "secret"};
   SignerFor(inner)(forged);
   EXPECT_FALSE(accepts(inner, forged));
+}
+
+// ACCESS-45, ACCESS-50.
+TEST(UserSignatureCheck, AcceptsTheRequestOfAProxyOnlyWithItsOwnCode) {
+  const UserSignatureCheck check({"proxy", "secret"});
+  SigningKey key("secret");
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kSendMessageV2);
+  request.ext_fields.Set(wire::kProofField, "proof");
+  SignAsServer(key, request);
+  const auto accepts_as = [&](wire::RequestCode code) {
+    return check.Accepts(code, std::vector(request.ext_fields.begin(), request.ext_fields.end()),
+                         {});
+  };
+  EXPECT_FALSE(accepts_as(wire::RequestCode::kSendMessageV2));  // It names no proxy yet.
+  request.ext_fields.Set(kProxiedField, "client");
+  EXPECT_TRUE(accepts_as(wire::RequestCode::kSendMessageV2));
+  EXPECT_FALSE(accepts_as(wire::RequestCode::kSendBatchMessage));
 }
 
 // ACCESS-1. Python's hmac gives this signature for "aliceGTbody".

@@ -12,7 +12,7 @@
 namespace rmq::access {
 
 // The field of a request that has its client's Proof.
-inline constexpr std::string_view kProofField = "clientProof";
+using wire::kProofField;
 
 // A client's own signature. It says nothing until a broker has verified it.
 struct Proof {

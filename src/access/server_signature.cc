@@ -14,7 +14,10 @@
 namespace rmq::access {
 
 std::string BindingOf(const wire::RemotingCommand& request) {
-  std::vector<wire::ExtFields::Field> fields(request.ext_fields.begin(), request.ext_fields.end());
+  return BindingOf(request.code, {request.ext_fields.begin(), request.ext_fields.end()});
+}
+
+std::string BindingOf(int32_t code, std::vector<wire::ExtFields::Field> fields) {
   std::ranges::sort(fields, {}, &wire::ExtFields::Field::key);
   fmt::memory_buffer layout;
   for (const auto& [key, value] : fields) {
@@ -27,7 +30,7 @@ std::string BindingOf(const wire::RemotingCommand& request) {
   SHA256_Update(&state, layout.data(), layout.size());
   SHA256_Final(hash.data(), &state);
   return fmt::format(
-      "{}{}:{}", kBindingPrefix, request.code,
+      "{}{}:{}", kBindingPrefix, code,
       wire::ToBase64(std::string_view(reinterpret_cast<const char*>(hash.data()), hash.size())));
 }
 

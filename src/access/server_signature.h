@@ -8,17 +8,19 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "access/signature.h"
 
 namespace rmq::access {
 
-inline constexpr std::string_view kBindingField = "!server";
+using wire::kBindingField;
 // The signed text of a server's request begins with this.
 inline constexpr std::string_view kBindingPrefix = "rocketmq-server-request:";
 
 // The value that kBindingField must have in `request`.
 std::string BindingOf(const wire::RemotingCommand& request);
+std::string BindingOf(int32_t code, std::vector<wire::ExtFields::Field> fields);
 // Adds binding and signature to a request whose other fields are final.
 void SignAsServer(SigningKey& key, wire::RemotingCommand& request);
 // As SignerFor, with a binding.

@@ -64,10 +64,20 @@ bool BeginsWithBinding(std::string_view values, std::string_view body) {
          body.starts_with(kBindingPrefix.substr(in_values));
 }
 
-bool BreaksItsBinding(const wire::RemotingCommand& request, std::string_view values) {
-  if (!BeginsWithBinding(values, request.body.text())) return false;
-  const std::string binding = BindingOf(request);
-  return !values.starts_with(binding) || request.ext_fields.Find(kBindingField) != binding;
+template <typename Fields>
+std::optional<std::string_view> FindField(const Fields& fields, std::string_view key) {
+  for (const wire::ExtFields::Field field : fields) {
+    if (field.key == key) return field.value;
+  }
+  return std::nullopt;
+}
+
+template <typename Fields>
+bool BreaksItsBinding(int32_t code, const Fields& fields, std::string_view values,
+                      std::string_view body) {
+  if (!BeginsWithBinding(values, body)) return false;
+  const std::string binding = BindingOf(code, {fields.begin(), fields.end()});
+  return !values.starts_with(binding) || FindField(fields, kBindingField) != binding;
 }
 
 }  // namespace
@@ -139,20 +149,20 @@ bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
   const std::string_view values(joined.data(), joined.size());
   return SameSignature(wire::ToBase64(TextOf(Digest(values, request.body.text()))),
                        request.ext_fields.Find(kSignatureField).value_or("")) &&
-         !BreaksItsBinding(request, values);
+         !BreaksItsBinding(request.code, request.ext_fields, values, request.body.text());
 }
 
-bool UserSignatureCheck::Accepts(std::span<const wire::ExtFields::Field> fields, Slice body) const {
-  const auto value_of = [&](std::string_view key) {
-    const auto found = std::ranges::find(fields, key, &wire::ExtFields::Field::key);
-    return found == fields.end() ? std::string_view() : found->value;
-  };
-  if (value_of(kUserField) != name_) return false;
+bool UserSignatureCheck::Accepts(wire::RequestCode code,
+                                 std::span<const wire::ExtFields::Field> fields, Slice body) const {
+  const bool may_be_its_request =
+      FindField(fields, kUserField) == name_ || (FindField(fields, wire::kProofField).has_value() &&
+                                                 FindField(fields, kProxiedField).has_value());
+  if (!may_be_its_request) return false;
   const fmt::memory_buffer joined = JoinSignedValues(fields, wire::kOurVersion);
   const std::string_view values(joined.data(), joined.size());
   return SameSignature(wire::ToBase64(TextOf(key_.Digest(values, AsText(body)))),
-                       value_of(kSignatureField)) &&
-         !BeginsWithBinding(values, AsText(body));
+                       FindField(fields, kSignatureField).value_or("")) &&
+         !BreaksItsBinding(static_cast<int32_t>(code), fields, values, AsText(body));
 }
 
 std::string SigningKey::SignText(std::string_view text) {

@@ -48,13 +48,13 @@ class SigningKey {
   std::unique_ptr<Pads, Free> pads_;
 };
 
-// Accepts the requests that name this user and have its signature. It leaves those of servers,
-// which have a binding (ACCESS-50), to SigningKey::HasSigned.
+// Accepts the requests that have this user's signature, as SigningKey::HasSigned does. A request
+// must also name the user, unless a proxy has made it for a client (ACCESS-13).
 class UserSignatureCheck final : public wire::SignatureCheck {
  public:
   explicit UserSignatureCheck(const Credentials& user) : name_(user.name), key_(user.secret) {}
 
-  [[nodiscard]] bool Accepts(std::span<const wire::ExtFields::Field> fields,
+  [[nodiscard]] bool Accepts(wire::RequestCode code, std::span<const wire::ExtFields::Field> fields,
                              Slice body) const override;
   [[nodiscard]] std::string_view user_name() const override { return name_; }
 

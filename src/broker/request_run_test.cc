@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "access/delegation.h"
+#include "access/server_signature.h"
 #include "access/signature.h"
 #include "broker/broker_for_test.h"
 #include "broker/pop/pop_for_test.h"
@@ -197,6 +199,61 @@ SIM_TEST_SEEDS(RunOfSends, OfTheConnectionsUserIsCheckedSendBySend, /*seeds=*/10
                                      fmt::format("at {}", 2 * i + 2)))
         << i;
   }
+}
+
+// As a proxy that is the user `proxy` passes on a request that its client has signed.
+wire::RemotingCommand RelayedBy(const std::string& proxy, wire::RemotingCommand request) {
+  access::Proxied proxied{.level = access::Level::kAuthorization, .proxy_user = proxy};
+  proxied.signature = access::SigningKey("secret").SignText(proxied.SignedText());
+  request.ext_fields.Set(access::kProxiedField, proxied.ToString());
+  return request;
+}
+
+// As a proxy that is the user `proxy` makes a request for a gRPC client.
+wire::RemotingCommand MadeFor(const access::Credentials& client, wire::RemotingCommand request,
+                              const std::string& proxy = "root") {
+  const access::Proof proof{.user = client.name,
+                            .signed_text = "date",
+                            .signature = access::SigningKey(client.secret).SignText("date")};
+  request.header_type = wire::HeaderType::kRocketmq;
+  request.ext_fields.Set(access::kProofField, proof.ToString());
+  access::SigningKey key("secret");
+  access::SignAsServer(key, request);
+  return RelayedBy(proxy, std::move(request));
+}
+
+SIM_TEST_SEEDS(RunOfSends, OfAProxyIsCheckedClientByClient, /*seeds=*/10) {
+  const BrokerWithUsers users(ctx, sim);
+  const wire::RemotingCommand send = MadeFor({"ann", "secret"}, SendWithId({}));
+  Pipeline pipeline(ctx, sim, users.broker, {send});
+  ASSERT_THAT(pipeline.Outcomes(), testing::ElementsAre("at 0"));
+  wire::RemotingCommand other_body = send;
+  other_body.body = Bytes::Copy("forged");
+  wire::RemotingCommand other_code = send;
+  other_code.code = static_cast<int32_t>(wire::RequestCode::kSendBatchMessage);
+  const std::vector<wire::RemotingCommand> refused = {
+      other_body,
+      other_code,
+      MadeFor({"ann", "secret"}, SendWithId({.topic = "U"})),
+      MadeFor({"ann", "wrong"}, SendWithId({})),
+      MadeFor({"bob", "secret"}, SendWithId({})),
+      MadeFor({"ann", "secret"}, SendWithId({}), /*proxy=*/"bob"),  // It is no Super user.
+      RelayedBy("root", SendWithId({}))};
+  for (size_t i = 0; i < refused.size(); ++i) {
+    EXPECT_THAT(pipeline.Write({send, refused[i], send}).Outcomes(),
+                testing::ElementsAre(fmt::format("at {}", 2 * i + 1), "NO_PERMISSION",
+                                     fmt::format("at {}", 2 * i + 2)))
+        << i;
+  }
+}
+
+SIM_TEST_SEEDS(RunOfSends, ThatIsRelayedNeedsAProxyThatIsASuperUser, /*seeds=*/10) {
+  const BrokerWithUsers users(ctx, sim);
+  const wire::RemotingCommand send = SignedBy("ann", SendWithId({}));
+  Pipeline pipeline(ctx, sim, users.broker, {RelayedBy("root", send)});
+  ASSERT_THAT(pipeline.Outcomes(), testing::ElementsAre("at 0"));
+  EXPECT_THAT(pipeline.Write({RelayedBy("root", send), RelayedBy("ann", send), send}).Outcomes(),
+              testing::ElementsAre("at 1", "NO_PERMISSION", "at 2"));
 }
 
 SIM_TEST_SEEDS(RunOfSends, IsNotVerifiedWithAPasswordThatHasChanged, /*seeds=*/10) {

@@ -16,8 +16,9 @@ constexpr std::string_view kJsonBeginning = "{\"code\":";
 constexpr size_t kOtherField = 30;
 constexpr size_t kOpaqueField = 31;
 // The usual fields that no View has. Their numbers follow those of a send's fields.
-constexpr std::array<std::string_view, 9> kOtherUsualKeys = {
-    "AccessKey", "Signature", "SecurityToken", "bname", "ns", "nsd", "oway", "lo", "ReqT"};
+constexpr std::array<std::string_view, 12> kOtherUsualKeys = {
+    "AccessKey", "Signature", "SecurityToken", "bname",       "ns",        "nsd",
+    "oway",      "lo",        "ReqT",          kProxiedField, kProofField, kBindingField};
 static_assert(kLongSendFields.size() + kOtherUsualKeys.size() <= UsualFields::kMostCount);
 
 std::optional<size_t> NumberOfOtherKey(std::string_view key) {

@@ -18,8 +18,8 @@ namespace rmq::wire {
 // The most that a FrameDecoder writes for the frame. REQUIRES: it is one whole frame.
 size_t MostUnescapedBytes(Slice frame);
 
-// The fields of a header, if a client may send each of them to a broker, and none comes twice. The
-// fields with which servers address and vouch for each other are not usual.
+// The fields of a header, if a client or a proxy usually sends each of them to a broker, and none
+// comes twice. The fields that name a server's target, or another user to act for, are not usual.
 class UsualFields {
  public:
   // `number` tells the usual fields apart. Returns the position for Replace.
@@ -42,7 +42,7 @@ class UsualFields {
     return std::span(fields_).first(is_usual_ ? count_ : 0);
   }
 
-  static constexpr size_t kMostCount = 24;
+  static constexpr size_t kMostCount = 26;
 
  private:
   bool is_usual_ = true;

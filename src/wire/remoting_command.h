@@ -32,6 +32,10 @@ inline constexpr size_t kMaxExtFields = 1024;
 
 // ACCESS-13: a proxy names the address of its client in this field.
 inline constexpr std::string_view kProxiedField = "proxiedFor";
+// ACCESS-13: a proxy passes on the signature of its client in this field.
+inline constexpr std::string_view kProofField = "clientProof";
+// ACCESS-50: a server binds its signature to one request with this field.
+inline constexpr std::string_view kBindingField = "!server";
 
 struct RemotingCommand {
   static constexpr int32_t kResponseFlag = 1;

@@ -39,6 +39,15 @@ Slice WholeFrameAt(Slice received, uint32_t max_frame_size) {
 
 void DeriveFromHeader(Ack& /*ack*/) {}
 
+ProxyFields ProxyFieldsOf(std::span<const ExtFields::Field> fields) {
+  ProxyFields found;
+  for (const auto& [key, value] : fields) {
+    if (key == kProxiedField) found.proxied_for = value;
+    if (key == kProofField) found.client_proof = value;
+  }
+  return found;
+}
+
 Result<void> ViewHeader(const RemotingCommand& request, SendHeaderView& header) {
   RMQ_ASSERT(IsSend(request.request_code()));
   RMQ_TRY(header, ViewSendMessageHeader(request));
@@ -113,7 +122,10 @@ bool RequestRun<View>::Add(FrameDecoder<View>& decoder, Slice frame) {
   }
   DeriveFromHeader(request);
   request.is_verified = check_ != nullptr && !decoder.usual_fields().empty() &&
-                        check_->Accepts(decoder.usual_fields(), request.body);
+                        check_->Accepts(request.code, decoder.usual_fields(), request.body);
+  if (request.is_verified && request.is_proxied) {
+    request.proxy_fields = ProxyFieldsOf(decoder.usual_fields());
+  }
   size_bytes_ += frame.size();
   return true;
 }

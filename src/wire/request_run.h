@@ -26,7 +26,7 @@ class SignatureCheck {
   virtual ~SignatureCheck() = default;
   [[nodiscard]] virtual std::string_view user_name() const = 0;
   // `fields` are all fields of a request, and their keys differ.
-  [[nodiscard]] virtual bool Accepts(std::span<const ExtFields::Field> fields,
+  [[nodiscard]] virtual bool Accepts(RequestCode code, std::span<const ExtFields::Field> fields,
                                      Slice body) const = 0;
 };
 using SignatureCheckPtr = std::shared_ptr<const SignatureCheck>;

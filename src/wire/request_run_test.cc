@@ -47,7 +47,8 @@ std::string BinarySendFrame(std::string_view json_header) {
 class SameFieldsCheck final : public SignatureCheck {
  public:
   [[nodiscard]] std::string_view user_name() const override { return "any"; }
-  [[nodiscard]] bool Accepts(std::span<const ExtFields::Field> fields, Slice body) const override {
+  [[nodiscard]] bool Accepts(RequestCode /*code*/, std::span<const ExtFields::Field> fields,
+                             Slice body) const override {
     const ExtFields all =
         DecodeFrame(Bytes::Copy(FrameWithHeader(AsText(body)))).value().ext_fields;
     EXPECT_THAT(std::vector(all.begin(), all.end()), testing::ElementsAreArray(fields));

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "base/bytes.h"
 #include "wire/pop_headers.h"
@@ -12,6 +13,13 @@
 #include "wire/sent_properties.h"
 
 namespace rmq::wire {
+
+// What a proxy says about its client (ACCESS-13): the values of kProxiedField and kProofField.
+struct ProxyFields {
+  std::optional<std::string_view> proxied_for;
+  std::optional<std::string_view> client_proof;
+  bool operator==(const ProxyFields&) const = default;
+};
 
 // One request of SEND_MESSAGE (10, 310) or SEND_BATCH_MESSAGE (320).
 struct Send {
@@ -23,8 +31,9 @@ struct Send {
   HeaderType header_type = HeaderType::kJson;
   bool is_oneway = false;
   bool is_proxied = false;  // It has the field kProxiedField.
-  // It has only the usual fields of a client, and the run's SignatureCheck has accepted it.
+  // It has only usual fields, and the run's SignatureCheck has accepted it.
   bool is_verified = false;
+  ProxyFields proxy_fields;  // empty unless it is both proxied and verified
 
   // The run fills these. There is a digest only for a single message that is stored under its own
   // topic, with its own properties.
@@ -47,6 +56,7 @@ struct Ack {
   bool is_oneway = false;
   bool is_proxied = false;
   bool is_verified = false;
+  ProxyFields proxy_fields;
 };
 
 // What a Connection needs to know of the request to answer it.

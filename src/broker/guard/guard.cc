@@ -137,10 +137,9 @@ Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed, bo
              user == nullptr ? "" : user->record.name});
 }
 
-Guard::Found Guard::SignerOf(const wire::RemotingCommand& request, bool* by_former) {
-  return Authenticate(
-      request.ext_fields.Find(access::kUserField).value_or(""),
-      [&](access::SigningKey& key) { return key.HasSigned(request); }, by_former);
+Guard::Found Guard::SignerOf(const wire::RemotingCommand& request) {
+  return Authenticate(request.ext_fields.Find(access::kUserField).value_or(""),
+                      [&](access::SigningKey& key) { return key.HasSigned(request); });
 }
 
 bool Guard::IsOfSuperUser(const wire::RemotingCommand& request) {
@@ -156,9 +155,8 @@ bool Guard::MaySeePasswords(const wire::RemotingCommand& request) {
 }
 
 // The user whose proof a proxy has passed on.
-Guard::Found Guard::ClientOf(const wire::RemotingCommand& request, bool* by_former) {
-  const auto proof =
-      access::Proof::Parse(request.ext_fields.Find(access::kProofField).value_or(""));
+Guard::Found Guard::ClientOf(std::string_view proof_text, bool* by_former) {
+  const auto proof = access::Proof::Parse(proof_text);
   if (!proof.has_value()) {
     return std::unexpected(
         Denial{.remark = "clientProof is malformed", .reason = RefusalReason::kBadProxy});
@@ -171,18 +169,21 @@ Guard::Found Guard::ClientOf(const wire::RemotingCommand& request, bool* by_form
       by_former);
 }
 
-// ACCESS-13.
-std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& request, Caller& caller) {
-  bool has_proof = false;
-  if (const auto text = request.ext_fields.Find(access::kProxiedField)) {
-    const access::Proxied proxied = access::Proxied::Parse(*text).value_or(access::Proxied());
+// ACCESS-13. `has_signed` tells whether the request has the signature of a key.
+template <typename HasSigned>
+std::optional<Guard::Denial> Guard::Identify(const Claims& claims, HasSigned has_signed,
+                                             Caller& caller) {
+  std::optional<std::string_view> proof;
+  if (claims.proxy.proxied_for.has_value()) {
+    const access::Proxied proxied =
+        access::Proxied::Parse(*claims.proxy.proxied_for).value_or(access::Proxied());
     caller.is_enforced |= proxied.level != Level::kOpen;
     caller.level = std::max(caller.level, proxied.level);
     if (caller.level == Level::kOpen) return std::nullopt;
-    has_proof = request.ext_fields.Find(access::kProofField).has_value();
+    proof = claims.proxy.client_proof;
     const Found proxy = Authenticate(proxied.proxy_user, [&](access::SigningKey& key) {
       return key.HasSignedText(proxied.SignedText(), proxied.signature) &&
-             (!has_proof || key.HasSigned(request));
+             (!proof.has_value() || has_signed(key));
     });
     if (!proxy.has_value() || !(*proxy)->record.is_super) {
       return Denial{
@@ -191,13 +192,17 @@ std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& reques
           .reason = RefusalReason::kBadProxy};
     }
     caller.source = proxied.source;
+    if (proof.has_value()) caller.signer = *proxy;
   }
   if (caller.level == Level::kOpen) return std::nullopt;
-  Found user = has_proof ? ClientOf(request, &caller.has_former_password)
-                         : SignerOf(request, &caller.has_former_password);
-  const auto other = request.ext_fields.Find(access::kOnBehalfOfField);
+  Found user = proof.has_value()
+                   ? ClientOf(*proof, &caller.has_former_password)
+                   : Authenticate(claims.user, has_signed, &caller.has_former_password);
+  if (user.has_value() && !proof.has_value() && !caller.has_former_password) caller.signer = *user;
+  const std::optional<std::string_view>& other = claims.on_behalf_of;
   // A proxy that takes this broker for one of 0.2 sends both the proof and the name.
-  if (user.has_value() && other.has_value() && !(has_proof && *other == (*user)->record.name)) {
+  if (user.has_value() && other.has_value() &&
+      !(proof.has_value() && *other == (*user)->record.name)) {
     if (!(*user)->record.is_super) return Denial{"only a Super user may ask on behalf of another"};
     user = FindEnabled(*other);
     caller.has_former_password = false;
@@ -205,6 +210,17 @@ std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& reques
   if (!user.has_value()) return user.error();
   caller.user = *user;
   return std::nullopt;
+}
+
+std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& request, Caller& caller) {
+  const wire::ExtFields& fields = request.ext_fields;
+  const auto proxied_for = fields.Find(access::kProxiedField);
+  if (caller.level == Level::kOpen && !proxied_for.has_value()) return std::nullopt;
+  return Identify(
+      {.user = fields.Find(access::kUserField).value_or(""),
+       .proxy = {.proxied_for = proxied_for, .client_proof = fields.Find(access::kProofField)},
+       .on_behalf_of = fields.Find(access::kOnBehalfOfField)},
+      [&](access::SigningKey& key) { return key.HasSigned(request); }, caller);
 }
 
 ClientIdentity Guard::IdentityOf(const remoting::Request& request) {
@@ -292,8 +308,8 @@ std::optional<Guard::Caller> Guard::AdmitChecked(remoting::Connection& connectio
   std::optional<Denial> denial = Identify(request, caller);
   if (caller.user != nullptr) {
     connection.SetStranger(false);
-    connection.SetSignatureCheck(caller.has_former_password ? nullptr
-                                                            : caller.user->signature_check);
+    connection.SetSignatureCheck(caller.signer == nullptr ? nullptr
+                                                          : caller.signer->signature_check);
   }
   if (IsProbe(request)) return caller;
   if (!denial.has_value()) denial = Authorize(request, caller);
@@ -314,25 +330,37 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
   return (is_open && limits_.empty()) || AdmitChecked(connection, request, rates).has_value();
 }
 
-// The sender of the requests that `check` has accepted. It has no user if `check` is null, or if
-// the users have changed since the connection got `check`.
-Guard::Caller Guard::VerifiedCallerAt(const remoting::Connection& connection,
-                                      const wire::SignatureCheck* check) {
-  Caller caller = CallerAt(connection.peer().ip);
-  if (check == nullptr || caller.level == Level::kOpen) return caller;
-  Account* user = accounts_.Find(check->user_name());
+// Null if `check` is null, or if the users have changed since the connection got it.
+const Account* Guard::OwnerOf(const wire::SignatureCheck* check) {
+  if (check == nullptr) return nullptr;
+  const Account* user = accounts_.Find(check->user_name());
   const bool is_current = user != nullptr && user->signature_check.get() == check;
   RMQ_SOMETIMES("broker: a run has been verified by the executor that has read it", is_current);
   RMQ_SOMETIMES("broker: the users change while a verified run is on its way", !is_current);
-  if (is_current && user->record.enabled) caller.user = user;
-  return caller;
+  return is_current ? user : nullptr;
 }
 
-// False: nothing is charged or logged, and the request has to be checked as a command. `granted`
-// has the names for which the caller's policies were last found to suffice.
+// For requests that have the signature of the present key of `signer`.
+Guard::VerifiedSender Guard::IdentifyVerified(const Account& signer, const wire::ProxyFields& proxy,
+                                              const IpAddress& source) {
+  VerifiedSender sender{.proxy = proxy, .caller = CallerAt(source)};
+  const auto is_key_of_signer = [&](const access::SigningKey& key) {
+    return signer.key.has_value() && &key == &*signer.key;
+  };
+  // A denial leaves the caller without a user.
+  static_cast<void>(Identify({.user = signer.signature_check->user_name(), .proxy = proxy},
+                             is_key_of_signer, sender.caller));
+  RMQ_SOMETIMES("broker: a proxy's request is identified without a second decoding",
+                proxy.client_proof.has_value() && sender.caller.user != nullptr);
+  return sender;
+}
+
+// False: nothing is charged or logged, and the request has to be checked as a command.
 template <typename View>
-bool Guard::AdmitVerified(const Caller& caller, const View& request,
-                          std::optional<Names>& granted) {
+bool Guard::AdmitVerified(VerifiedSender& sender, const View& request) {
+  const Caller& caller = sender.caller;
+  std::optional<Names>& granted = sender.granted;
+  if (caller.user == nullptr) return false;
   constexpr bool kIsSend = std::same_as<View, wire::Send>;
   const auto& header = request.header;
   Names names(header.topic, {});
@@ -360,12 +388,15 @@ bool Guard::AdmitVerified(const Caller& caller, const View& request,
 template <typename View>
 Guard::Senders Guard::Admit(remoting::Connection& connection, wire::RequestRun<View>& run) {
   const bool checks_all = config_.access.authentication_enabled || limits_.limits_sends();
-  const Caller verified = VerifiedCallerAt(connection, run.check());
-  std::optional<Names> granted;
+  const Account* signer = OwnerOf(run.check());
+  std::optional<VerifiedSender> sender;
   wire::RemotingCommand request;
   const auto admit = [&](const View& view) -> std::optional<Caller> {
-    if (view.is_verified && verified.user != nullptr && AdmitVerified(verified, view, granted)) {
-      return verified;
+    if (view.is_verified && signer != nullptr) {
+      if (!sender.has_value() || sender->proxy != view.proxy_fields) {
+        sender = IdentifyVerified(*signer, view.proxy_fields, connection.peer().ip);
+      }
+      if (AdmitVerified(*sender, view)) return sender->caller;
     }
     wire::DecodeFrameInto(run.Share(view.frame), request).value();
     if (!AdmitTarget(connection, request)) return std::nullopt;

@@ -95,6 +95,8 @@ class Guard {
     access::Level level = access::Level::kOpen;
     bool is_enforced = false;
     bool has_former_password = false;  // It has signed with that one (ACCESS-39).
+    // The user or the proxy that is likely to sign the connection's next request. It may be null.
+    const Account* signer = nullptr;
 
     [[nodiscard]] bool needs_policies() const {
       return user != nullptr && level == access::Level::kAuthorization && !user->record.is_super;
@@ -103,22 +105,37 @@ class Guard {
   // The topic and the consumer group that a request of a run names.
   using Names = std::pair<std::string_view, std::string_view>;
   using Found = std::expected<Account*, Denial>;
+  // What a request says about its sender.
+  struct Claims {
+    std::string_view user;
+    wire::ProxyFields proxy;
+    std::optional<std::string_view> on_behalf_of;
+  };
+  // The sender of verified requests that follow one another in a run.
+  struct VerifiedSender {
+    wire::ProxyFields proxy;
+    Caller caller;                 // It has no user if the requests have to be checked as commands.
+    std::optional<Names> granted;  // the last ones for which its policies have sufficed
+  };
 
   bool AdmitTarget(remoting::Connection& connection, const wire::RemotingCommand& request) const;
   // Empty: the request is refused, and answered.
   std::optional<Caller> AdmitChecked(remoting::Connection& connection,
                                      const wire::RemotingCommand& request, Rates rates);
-  Caller VerifiedCallerAt(const remoting::Connection& connection,
-                          const wire::SignatureCheck* check);
+  const Account* OwnerOf(const wire::SignatureCheck* check);
+  VerifiedSender IdentifyVerified(const Account& signer, const wire::ProxyFields& proxy,
+                                  const IpAddress& source);
   template <typename View>
-  bool AdmitVerified(const Caller& caller, const View& request, std::optional<Names>& granted);
+  bool AdmitVerified(VerifiedSender& sender, const View& request);
   [[nodiscard]] Caller CallerAt(const IpAddress& source) const;
   // These set `*by_former` if the signature is that of the user's former password.
   template <typename HasSigned>
   Found Authenticate(std::string_view name, HasSigned has_signed, bool* by_former = nullptr);
-  Found SignerOf(const wire::RemotingCommand& request, bool* by_former = nullptr);
-  Found ClientOf(const wire::RemotingCommand& request, bool* by_former);
+  Found ClientOf(std::string_view proof_text, bool* by_former);
+  Found SignerOf(const wire::RemotingCommand& request);
   Found FindEnabled(std::string_view name);
+  template <typename HasSigned>
+  std::optional<Denial> Identify(const Claims& claims, HasSigned has_signed, Caller& caller);
   std::optional<Denial> Identify(const wire::RemotingCommand& request, Caller& caller);
   [[nodiscard]] std::optional<Denial> Authorize(const wire::RemotingCommand& request,
                                                 const Caller& caller) const;
