@@ -11,6 +11,7 @@
 #include <array>
 #include <cerrno>
 #include <limits>
+#include <vector>
 
 #include "real/disk_ring.h"
 #include "real/event_loop.h"
@@ -28,6 +29,12 @@ constexpr int kAwayTimesSlept = 50;
 constexpr nanoseconds kMinAwayTime = milliseconds(200);
 constexpr nanoseconds kMaxAwayTime = minutes(1);
 constexpr nanoseconds kSuspiciousTime = seconds(1);
+// Prefetches that succeed hide that they are needed, so one miss of the cache permits many.
+constexpr int kPrefetchesPerMiss = 64;
+// Each has a descriptor, and takes a thread of the pool for a moment.
+constexpr int64_t kMostPrefetches = 16;
+// Linux cuts a longer range to the device's read-ahead, which is this long by default.
+constexpr uint64_t kLongestAdvice = 128 << 10;
 constexpr uint64_t kMaxOffset = std::numeric_limits<int64_t>::max();
 
 int64_t OrErrno(int64_t result) {
@@ -46,6 +53,17 @@ int AllocateNow(int fd, uint64_t at, uint64_t length) {
   if (::fstat(fd, &status) != 0) return -errno;
   const auto end = static_cast<off_t>(at + length);
   return status.st_size >= end || ::ftruncate(fd, end) == 0 ? 0 : -errno;
+}
+
+// Returns when the reads are submitted. That may wait for memory or for the device's queue.
+void AdviseReads(int fd, std::span<const runtime::FileRange> ranges) {
+  for (const auto& [at, length] : ranges) {
+    for (uint64_t done = 0; done < length; done += kLongestAdvice) {
+      (void)::posix_fadvise(fd, static_cast<off_t>(at + done),
+                            static_cast<off_t>(std::min(length - done, kLongestAdvice)),
+                            POSIX_FADV_WILLNEED);
+    }
+  }
 }
 
 // How often it gave its processor up because it had to wait.
@@ -112,7 +130,25 @@ Result<size_t> RealFile::ReadAt(Context& ctx, uint64_t at, std::span<std::byte> 
   return Fail(SystemError(static_cast<int>(-read), fmt::format("{}: read at {}", path_, at)));
 }
 
+void RealFile::Prefetch(std::span<const runtime::FileRange> ranges) {
+  if (prefetches_left_.load(std::memory_order_relaxed) <= 0 ||
+      disk_.prefetches.use_count() > kMostPrefetches) {
+    return;
+  }
+  prefetches_left_.fetch_sub(1, std::memory_order_relaxed);
+  // The file may be closed before the pool gets to it.
+  const int fd = ::fcntl(fd_, F_DUPFD_CLOEXEC, 0);
+  if (fd < 0) return;
+  disk_.pool.Submit(
+      [fd, copy = std::vector(ranges.begin(), ranges.end()), counted = disk_.prefetches] {
+        AdviseReads(fd, copy);
+        ::close(fd);
+      },
+      WorkerPool::Kind::kRead);
+}
+
 int RealFile::ReadAway(Context& ctx, uint64_t at, std::span<std::byte> into) {
+  prefetches_left_.store(kPrefetchesPerMiss, std::memory_order_relaxed);
   for (;;) {
     DiskRing* ring = EventLoop::Of(ctx).ring();
     const auto read_now = [&] {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 #include <string>
 
 #include "real/worker_pool.h"
@@ -38,6 +39,8 @@ class WriteGauge {
 struct DiskAccess {
   WorkerPool& pool;
   WriteGauge gauge;
+  // Each prefetch holds a copy until it has ended.
+  std::shared_ptr<bool> prefetches = std::make_shared<bool>();
 };
 
 class RealFile final : public runtime::File {
@@ -48,6 +51,8 @@ class RealFile final : public runtime::File {
   ~RealFile() override;
 
   Result<size_t> ReadAt(Context& ctx, uint64_t at, std::span<std::byte> into) override;
+  // It does nothing while reads find their bytes in the cache, because it costs system calls.
+  void Prefetch(std::span<const runtime::FileRange> ranges) override;
   Result<size_t> WriteAt(Context& ctx, uint64_t at, std::span<const Slice> from) override;
   Result<void> Allocate(Context& ctx, uint64_t at, uint64_t length) override;
   Result<void> Truncate(Context& ctx, uint64_t size) override;
@@ -65,6 +70,7 @@ class RealFile final : public runtime::File {
   const int fd_;
   const std::string path_;
   std::atomic<bool> reads_in_place_ = true;  // false once the file system refused
+  std::atomic<int> prefetches_left_ = 0;     // until the next read that misses the cache
 };
 
 // Runs a system call that may block on the pool's threads. Returns its result, or -errno.

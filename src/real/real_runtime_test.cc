@@ -133,6 +133,16 @@ extern "C" int accept4(int fd, sockaddr* peer, socklen_t* size, int flags) {
   return -1;
 }
 
+// Where a test sets it: the ranges that the system was told to fetch.
+static std::vector<rmq::runtime::FileRange>* advised = nullptr;
+
+extern "C" int posix_fadvise(int fd, off_t at, off_t length, int advice) noexcept {
+  if (advised != nullptr && advice == POSIX_FADV_WILLNEED) {
+    advised->push_back({static_cast<uint64_t>(at), static_cast<uint64_t>(length)});
+  }
+  return ::syscall(SYS_fadvise64, fd, at, length, advice) == 0 ? 0 : errno;
+}
+
 // Where a test sets it: the disk hangs until it counts down.
 static std::latch* disk_goes_on = nullptr;
 
@@ -299,6 +309,28 @@ TEST(RealRuntime, ReadsOfPagesThatAreNotCachedEnd) {
   });
   ::alarm(0);
   ::close(fd);
+  std::filesystem::remove(path);
+}
+
+// STORE-111. A read at the end of the file counts as a miss on every file system.
+TEST(RealRuntime, PrefetchesInPiecesOnceAReadHasMissedTheCache) {
+  const std::filesystem::path path = ScratchPath("prefetch");
+  std::ofstream(path) << "x";
+  std::vector<runtime::FileRange> seen;
+  advised = &seen;
+  RunWith(Quiet(), [&](Context& ctx, Runtime& world) {
+    const auto directory =
+        world.files().OpenDirectory(ctx, path.parent_path().string(), /*create=*/false).value();
+    const auto file =
+        directory->Open(ctx, path.filename().string(), runtime::OpenMode::kRead).value();
+    file->Prefetch(std::array{runtime::FileRange{.at = 1, .length = 2}});
+    std::array<std::byte, 1> byte{};
+    ASSERT_EQ(file->ReadAt(ctx, 1, byte).value(), 0U);
+    file->Prefetch(std::array{runtime::FileRange{.at = 10, .length = (128 << 10) + 5}});
+  });
+  advised = nullptr;
+  EXPECT_THAT(seen, ElementsAre(runtime::FileRange{10, 128 << 10},
+                                runtime::FileRange{10 + (128 << 10), 5}));
   std::filesystem::remove(path);
 }
 

@@ -62,6 +62,15 @@ Cases Reading() {
          std::array<std::byte, 10> into{};
          EXPECT_EQ(Must(play.file->ReadAt(ctx, uint64_t{1} << 40, into)), 0U);
        }},
+      {kArea, "APrefetchChangesNoRead",
+       [](Context& ctx, Env& env) {
+         const Play play(ctx, env, "abc");
+         play.file->Prefetch(std::array{FileRange{.at = 1, .length = 10},
+                                        FileRange{.at = uint64_t{1} << 40, .length = 10}});
+         std::array<std::byte, 10> into{};
+         EXPECT_EQ(Must(play.file->ReadAt(ctx, 1, into)), 2U);
+         EXPECT_EQ(AsText(into).substr(0, 2), "bc");
+       }},
       {kArea, "AReadIntoNothingIsEmpty",
        [](Context& ctx, Env& env) {
          const Play play(ctx, env, "abc");

@@ -28,12 +28,21 @@
 
 namespace rmq::runtime {
 
+struct FileRange {
+  uint64_t at = 0;
+  uint64_t length = 0;
+  bool operator==(const FileRange&) const = default;
+};
+
 class File {
  public:
   virtual ~File() = default;
   // Reads at most into.size() bytes at `at`; a short count is normal, 0 means at or past the end
   // (or that `into` is empty).
   virtual Result<size_t> ReadAt(Context& ctx, uint64_t at, std::span<std::byte> into) = 0;
+  // Announces reads of these ranges, so that the disk can fetch them in parallel into the system's
+  // cache. It is only a hint: it never waits or fails, and changes the result of no other call.
+  virtual void Prefetch(std::span<const FileRange> ranges) = 0;
   // Writes the slices one after the other; a short count is normal, 0 only if they are empty.
   // Writing past the end grows the file; what was never written reads as zeros. Not durable before
   // SyncData.

@@ -100,6 +100,8 @@ class Disk {
   void Thaw();
   // Operations of processes so far.
   uint64_t operation_count() const { return operation_count_; }
+  // The sum of the ranges that processes have announced with File::Prefetch, which has no effect.
+  uint64_t prefetched_bytes() const { return prefetched_bytes_; }
 
   void FailNextSync(SyncFailure how);
   // What FailNthOperation and FailNextSync have planned does not come any more.
@@ -205,6 +207,7 @@ class Disk {
   // How long an operation takes that moves `bytes`; `on_device`: not just in the cache.
   nanoseconds DrawDelay(bool on_device, uint64_t bytes);
   uint64_t DrawShortCount(uint64_t count);  // in [1, count], usually `count`
+  void NotePrefetch(uint64_t length) { prefetched_bytes_ += length; }
   bool IsCached(const DiskHandle& file, uint64_t at, uint64_t length) const;
   uint64_t PendingBytes(const DiskHandle& file) const;
   uint64_t PendingBytes() const;  // of all files
@@ -336,6 +339,7 @@ class Disk {
   };
   LastWrite last_write_;  // if somebody observes
   uint64_t operation_count_ = 0;
+  uint64_t prefetched_bytes_ = 0;
   uint64_t fail_at_ = 0;  // operation counts; 0: never
   uint64_t freeze_at_ = 0;
   bool frozen_ = false;

@@ -169,6 +169,10 @@ class SimFile final : public File {
                              [&](bool) { return disk().Read(handle(), at, into.first(count)); });
   }
 
+  void Prefetch(std::span<const runtime::FileRange> ranges) override {
+    for (const runtime::FileRange& range : ranges) disk().NotePrefetch(range.length);
+  }
+
   Result<size_t> WriteAt(Context& ctx, uint64_t at, std::span<const Slice> from) override {
     uint64_t length = 0;
     for (const Slice slice : from) length += slice.size();

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/marks.h"
 #include "store/log/log_scanner.h"
@@ -17,8 +18,8 @@ namespace {
 constexpr size_t kUnitsPerGet = 256;
 // Between two messages of one read. To copy more costs more than a read of its own.
 constexpr int64_t kWidestGap = 8 << 10;
-// Less is verified sooner than another thread is woken.
-constexpr int64_t kLeastOffloadedBytes = 32 << 10;
+// The most that one reader has the disk fetch ahead.
+constexpr int64_t kMostPrefetchedBytes = 4 << 20;
 // Up to the store time, with IPv6 hosts.
 constexpr size_t kTimeHeadSize = 76;
 
@@ -46,6 +47,27 @@ CommitLogOffset EndOfNeighbours(const ConsumeQueueUnit& first,
     if (MayMatch(filter, unit)) end = unit.offset + unit.size;
   }
   return end;
+}
+
+// STORE-111: the reads that will follow that of `first` and its neighbours, in front of `hot`.
+// The system reads ahead by itself while a queue's messages are neighbours, and takes less CPU.
+std::vector<CommitLog::Range> LaterReads(const ConsumeQueueUnit& first,
+                                         std::span<const ConsumeQueueUnit> ahead,
+                                         const MessageFilter* filter, CommitLogOffset hot) {
+  std::vector<CommitLog::Range> reads;
+  CommitLogOffset end = first.offset + first.size + RecordReader::kReadAlong;
+  int64_t bytes = 0;
+  for (const ConsumeQueueUnit& unit : ahead) {
+    if (unit.offset >= hot || bytes >= kMostPrefetchedBytes) break;
+    const CommitLogOffset next_end = unit.offset + unit.size + RecordReader::kReadAlong;
+    if (unit.hole() || next_end <= end || !MayMatch(filter, unit)) continue;
+    if (unit.offset > end) reads.push_back({.from = unit.offset, .to = unit.offset});
+    end = next_end;
+    if (reads.empty()) continue;
+    bytes += end - reads.back().to;
+    reads.back().to = end;
+  }
+  return reads;
 }
 
 // HA-15. A reader without a Context comes back with one, and gets the messages before `at` first.
@@ -84,6 +106,11 @@ Result<void> MessageReader::Load(Context* ctx, const GetRequest& request,
                                  const ConsumeQueueUnit& unit, Cursor& cursor) {
   const bool reads_file = ctx != nullptr && unit.offset < state_.hot.begin();
   cursor.verified.clear();
+  if (reads_file && !std::exchange(cursor.is_prefetched, true)) {
+    const auto later = LaterReads(unit, cursor.ahead, request.filter, state_.hot.begin());
+    RMQ_SOMETIMES("store: scattered messages are fetched ahead", !later.empty());
+    state_.log->Prefetch(later);
+  }
   RMQ_TRY(records_.Load(
       ctx, unit.offset, static_cast<size_t>(unit.size), cursor.block,
       reads_file ? EndOfNeighbours(unit, cursor.ahead, request.filter) : unit.offset));
@@ -348,6 +375,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
     }
     if (cursor.cut_count != state_.hot.resets()) cursor.block = {};
     cursor.ahead = units;
+    cursor.is_prefetched = false;
     for (const ConsumeQueueUnit& unit : units) {
       cursor.ahead = cursor.ahead.subspan(1);
       enough = collector.ExaminedEnough(result.next_begin) || collector.Full(unit);

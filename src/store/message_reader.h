@@ -65,6 +65,7 @@ class MessageReader {
     std::span<const ConsumeQueueUnit> ahead;  // the units behind the one that is read
     std::vector<Verified> verified;           // in `block`, by offset
     uint64_t cut_count = 0;                   // of the log, before the units were read
+    bool is_prefetched = false;               // `ahead` has been announced to the disk
 
     const Verified* FindVerified(const ConsumeQueueUnit& unit) const;
   };

@@ -139,6 +139,30 @@ SIM_TEST(MessageReader, SharesNoBlockFromBeforeTheLogWasCut) {
   store->Close(ctx).value();
 }
 
+// STORE-111. Each message of queue 0 is followed by 10 KB of queue 1.
+SIM_TEST(MessageReader, PrefetchesTheScatteredMessagesThatItWillRead) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  int64_t size = 0;
+  for (const char* tag : {"red", "red", "tan", "red"}) {
+    size = store->Put(ctx, TaggedMessage("t", 0, "x", tag)).value().size_bytes;
+    store->Put(ctx, TestMessage("t", 1, std::string(10'000, '-'))).value();
+  }
+  const auto prefetched_by = [&](const GetRequest& request) {
+    const uint64_t before = sim.disk().prefetched_bytes();
+    store->Get(ctx, request).value();
+    return sim.disk().prefetched_bytes() - before;
+  };
+  EXPECT_EQ(prefetched_by({.topic = "t"}), 0);  // They are in memory.
+
+  Reopen(ctx, sim, store);
+  const TagIs red("red");
+  const int64_t one_read = size + (8 << 10);
+  EXPECT_EQ(prefetched_by({.topic = "t", .queue_id = 1}), 0);  // They are neighbours.
+  EXPECT_EQ(prefetched_by({.topic = "t"}), 3 * one_read);
+  EXPECT_EQ(prefetched_by({.topic = "t", .filter = &red}), 2 * one_read);
+  store->Close(ctx).value();
+}
+
 // STORE-104.
 SIM_TEST(MessageReader, VerifiesAndFiltersALargeBlockOnAnotherThread) {
   struct RedByProperties : MessageFilter {

@@ -77,6 +77,9 @@ enum class GetStatus : uint8_t {
   kNoMessageInQueue,
 };
 
+// STORE-104: fewer bytes are verified or copied sooner than another thread is woken.
+inline constexpr int64_t kLeastOffloadedBytes = 32 << 10;
+
 struct GetRequest {
   std::string_view topic;
   int32_t queue_id = 0;

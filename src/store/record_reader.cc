@@ -10,8 +10,6 @@
 namespace rmq::store {
 namespace {
 
-// Read beyond what was asked for: the next messages of this and of other queues are there.
-constexpr int64_t kReadAlong = 8 << 10;
 constexpr size_t kMostSharedBlocks = 32;
 // A read from the page cache does not suspend, and one of this size delays all other requests.
 constexpr size_t kLongCopyBytes = 64 << 10;

@@ -15,6 +15,8 @@ class RecordReader {
  public:
   // The most that is read at once for several messages.
   static constexpr int64_t kLargestRead = 256 << 10;
+  // Read beyond what was asked for: the next messages of this and of other queues are there.
+  static constexpr int64_t kReadAlong = 8 << 10;
 
   explicit RecordReader(StoreState& state) : state_(state) {}
 

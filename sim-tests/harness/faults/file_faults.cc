@@ -18,6 +18,7 @@ class FileWithFaults final : public runtime::File {
     RMQ_TRY(before_({"read", path_, at, into.size()}));
     return file_->ReadAt(ctx, at, into);
   }
+  void Prefetch(std::span<const runtime::FileRange> ranges) override { file_->Prefetch(ranges); }
   Result<size_t> WriteAt(Context& ctx, uint64_t at, std::span<const Slice> from) override {
     RMQ_TRY(before_({"write", path_, at}));
     return file_->WriteAt(ctx, at, from);

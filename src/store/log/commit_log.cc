@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -267,6 +268,25 @@ Result<void> CommitLog::Read(Context& ctx, CommitLogOffset at, std::span<std::by
     into = into.subspan(size);
   }
   return {};
+}
+
+void CommitLog::Prefetch(std::span<const Range> ranges) {
+  const auto in_same_file = [this](const Range& a, const Range& b) {
+    return FileBegin(a.from) == FileBegin(b.from);
+  };
+  for (const auto of_file : ranges | std::views::chunk_by(in_same_file)) {
+    const CommitLogOffset begin = FileBegin(of_file.front().from);
+    const std::shared_ptr<File> file = HasFile(begin) ? FindOpen(begin) : nullptr;
+    if (file == nullptr) continue;
+    std::vector<runtime::FileRange> wanted;
+    for (const auto& [from, to] : of_file) {
+      const int64_t length = std::min(to - from, SpaceLeft(from));
+      if (failing_.Touches(from, from + length)) continue;
+      wanted.push_back(
+          {.at = static_cast<uint64_t>(from - begin), .length = static_cast<uint64_t>(length)});
+    }
+    if (!wanted.empty()) file->Prefetch(wanted);
+  }
 }
 
 Result<void> CommitLog::ReadAtOnce(Context& ctx, CommitLogOffset at, std::span<std::byte> into) {

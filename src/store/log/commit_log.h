@@ -75,6 +75,13 @@ class CommitLog {
   // Fills `into` from `at`. REQUIRES: within one file. kNotFound: the file is not there (any
   // more). kIoError: the disk can't read it, or could not a moment ago (STORE-93).
   Result<void> Read(Context& ctx, CommitLogOffset at, std::span<std::byte> into);
+  struct Range {
+    CommitLogOffset from;
+    CommitLogOffset to;
+  };
+  // Announces reads of these ranges (STORE-111). It leaves out files that are not open, bad pages,
+  // and the part of a range that lies in the next file. REQUIRES: they are in ascending order.
+  void Prefetch(std::span<const Range> ranges);
   // From now on a page fails only if it fails twice in a row. For a start that gives such pages up.
   void RepeatFailedReads() { repeats_failed_reads_ = true; }
   // For how long the disk has failed to read the first bad page at or behind `at`; 0: there is no
