@@ -429,6 +429,11 @@ void PullProcessor::Pull(PullRequest pull) {
         get.topic = pull.header.topic;
         get.filter = &cold_filter;
         Result<store::GetResult> read = store_.Get(ctx, get);
+        std::vector<Bytes> body;
+        if (get.offloads && read.has_value() && read->total_bytes >= store::kLeastOffloadedBytes) {
+          RMQ_REACHED("broker: record checksums are removed on another thread");
+          ctx.executor().Offload(ctx, [&] { body = wire::WithoutRecordChecksums(read->messages); });
+        }
         reading.reset();
         backlog_.Wake();
         // Messages may have come while it read: only a look that did not suspend may be held.
@@ -442,7 +447,7 @@ void PullProcessor::Pull(PullRequest pull) {
           }
           pull.may_suspend = false;
         }
-        Reply(pull, std::move(read));
+        Reply(pull, std::move(read), /*is_blocked=*/false, std::move(body));
         return remoting::kAnswersItself;
       });
 }
@@ -492,7 +497,8 @@ void PullProcessor::ReplyTryAgain(PullRequest& pull) {
              "the pull has waited for memory or for the disk", ResponseCode::kPullRetryImmediately);
 }
 
-void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got, bool is_blocked) {
+void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got, bool is_blocked,
+                          std::vector<Bytes> body) {
   if (!got.has_value()) {
     RMQ_REACHED("broker: a pull fails");
     return Refuse(pull, ResponseCodeOf(got.error()), got.error().ToString());
@@ -520,7 +526,7 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got, bool 
   }
   if (code == ResponseCode::kPullNotFound || is_blocked)
     return ReplyNotFound(pull, std::move(response));
-  std::vector<Bytes> body = wire::WithoutRecordChecksums(got->messages);
+  if (body.empty()) body = wire::WithoutRecordChecksums(got->messages);
   traffic_.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
                 {.messages = static_cast<uint64_t>(got->message_count),
                  .bytes = remoting::BodySize(response, body)},

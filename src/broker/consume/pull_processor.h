@@ -65,7 +65,9 @@ class PullProcessor {
   void Postpone(PullRequest pull);
   void ReplyTryAgain(PullRequest& pull);
   // `is_blocked`: the pull may be held for a moment though its queue goes on (MEMBERS-10).
-  void Reply(PullRequest& pull, Result<store::GetResult> got, bool is_blocked = false);
+  // `body` is empty, or has the messages of `got` without their record checksums.
+  void Reply(PullRequest& pull, Result<store::GetResult> got, bool is_blocked = false,
+             std::vector<Bytes> body = {});
   void ReplyNotFound(PullRequest& pull, wire::RemotingCommand response);
   static void Refuse(PullRequest& pull, wire::ResponseCode code, std::string remark);
 

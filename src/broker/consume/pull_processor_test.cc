@@ -115,6 +115,19 @@ SIM_TEST(Pull, ReadsOldMessagesFromTheDisk) {
   EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({}))), ElementsAre("0", "1", "2"));
 }
 
+// STORE-104, MSG-12.
+SIM_TEST(Pull, GetsTheSameBytesFromAnotherThreadAsFromMemory) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"serverSelectorThreads", "1"}}));
+  for (const char letter : {'a', 'b'}) Send(client, broker, {.body = std::string(20'000, letter)});
+  const RemotingCommand from_memory = client.Ask(broker, PullRequestOf({}));
+  ASSERT_THAT(BodiesOf(from_memory), testing::SizeIs(2));
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"serverSelectorThreads", "1"}}));
+  EXPECT_EQ(client.Ask(broker, PullRequestOf({})).body.text(), from_memory.body.text());
+}
+
 // BROKER-10.
 SIM_TEST(Pull, NeedsAReadableBrokerTopicAndGroup) {
   TestBroker broker(sim);
