@@ -4,6 +4,9 @@ A producer writes the backlog with single sends, and the servers' files leave th
 second topic gets sends at a fixed rate, and has a consumer that keeps up. After --seconds, a new
 consumer group in another process reads the backlog. The sends before that are compared with those
 during it.
+
+A scattered backlog is written while another topic gets large messages, so its messages lie far
+apart in the log, and each needs a read of its own.
 """
 
 import subprocess
@@ -21,6 +24,7 @@ Servers = setups.Ours | peers.Nats | peers.NatsCluster
 
 TOPIC, BODY_BYTES = "bench-backlog", 1024
 DEFAULT_RATE = 5000
+SCATTERED_COUNT, OTHER_BODY_BYTES = 20_000, 64 << 10
 NO_TIME_LIMIT = ["--seconds", "3600"]
 MOST_CACHED = 0.01  # share of a log that may stay in the page cache
 LEAST_FROM_DISK = 0.8  # share of a log; a server may have the rest in its own memory
@@ -43,6 +47,11 @@ def rows(prefix: str, what: str) -> list[Row]:
                    *latencies("before", "before the reader"),
                    *latencies("during", "beside the reader"),
                    Row(f"{prefix}during.p99_growth", "  p99 beside ÷ before", "times", 2, False))]
+
+
+SCATTERED_ROWS = by_client(
+    LIBRARY, rate_row("scattered", "one broker: read a scattered cold backlog"),
+    cpu_row("scattered"), Row("scattered.gap_kb", "  distance between its messages", "KB", 0, True))
 
 
 def measure(cluster: Servers, options: Namespace, column: Column, prefix: str) -> None:
@@ -74,6 +83,27 @@ def measure(cluster: Servers, options: Namespace, column: Column, prefix: str) -
     add_latencies(column, prefix, read, sends, options)
 
 
+def measure_scattered(cluster: setups.Ours, options: Namespace, column: Column) -> None:
+    backlog = ["--topic", TOPIC, "--count", str(SCATTERED_COUNT), *NO_TIME_LIMIT]
+    one_by_one = ["--windows", "1", "--warmup", "0", "--no-consume"]
+
+    def write_backlog(other: subprocess.Popen[str]) -> None:
+        loads.results_of(cluster, options, command_of(cluster, 1, *backlog, *one_by_one), column,
+                         profiled=False)
+        other.terminate()
+
+    with loads.running(cluster):
+        # The library would compress such bodies.
+        other = command_of(cluster, 1, "--raw", "--size", str(OTHER_BODY_BYTES), *one_by_one,
+                           *NO_TIME_LIMIT)
+        loads.results_of(cluster, options, other, column, profiled=False, meanwhile=write_backlog)
+        files, size = cluster.log_files()
+        make_cold(cluster, files, size)
+        reading = command_of(cluster, 1, *backlog, "--only-consume")
+        for read in loads.results_of(cluster, options, reading, column):
+            loads.add_result(column, "scattered", read | {"gap_kb": size / SCATTERED_COUNT / 1000})
+
+
 def command_of(cluster: Servers, queues: int, *flags: str) -> loads.Command:
     ours = [*loads.BEST_FLAGS, "--queues", str(queues)] if isinstance(cluster, setups.Ours) else []
     return [*cluster.load_command(), *flags, *ours]
@@ -97,7 +127,8 @@ def read_beside_sends(cluster: Servers, options: Namespace, reading: loads.Comma
 
     def meanwhile(sender: subprocess.Popen[str]) -> None:
         time.sleep(options.seconds)
-        read.extend(loads.results_of(cluster, options, reading, column))
+        priority = ["chrt", "--idle", "0"] if options.idle_reader else []
+        read.extend(loads.results_of(cluster, options, [*priority, *reading], column))
         sender.terminate()
 
     sending = command_of(cluster, 1, "--rate", str(options.rate or DEFAULT_RATE), "--each-latency",

@@ -40,7 +40,8 @@ LOADS = {  # of each set-up
 }
 # The set-ups with a cold backlog, each with the one whose servers it uses.
 BACKLOGS = {"backlog": "single", "production-backlog": "production"}
-SETUPS = [*LOADS, *BACKLOGS]
+SCATTERED = "scattered-backlog"  # The peers have a log for each topic, so only ours runs it.
+SETUPS = [*LOADS, *BACKLOGS, SCATTERED]
 # A peer has one client, so these loads would repeat others. By their prefixes: for each of their
 # runs, the one that stands for it.
 REPEATED_BY_PEERS = {
@@ -88,6 +89,7 @@ ROWS = [
                Row(f"{PRODUCTION}.lag_us", "  consumer's lag at the end", "µs", 0, False)),
     *backlog.rows("backlog.", "one broker"),
     *backlog.rows("production-backlog.", "production"),
+    *backlog.SCATTERED_ROWS,
 ]
 
 
@@ -129,7 +131,7 @@ def our_servers(build: setups.Build, directory: Path, setup: str) -> Cluster:
 def peer_servers(kind: type[peers.Peer], directory: Path, setup: str) -> Cluster | None:
     if setup in ("single", "synced"):
         return kind(directory, setup == "synced")
-    if kind is not peers.Nats:
+    if kind is not peers.Nats or setup == SCATTERED:
         return None
     return peers.NatsCluster(directory) if setup == "replicas" else peers.ProductionNats(directory)
 
@@ -141,6 +143,8 @@ def measure_round(products: Mapping[str, Product], chosen: Sequence[str], option
             cluster = make(directory, BACKLOGS.get(setup, setup))
             if cluster and setup in LOADS:
                 measure_loads(cluster, LOADS[setup], options, columns[name])
+            elif isinstance(cluster, setups.Ours) and setup == SCATTERED:
+                backlog.measure_scattered(cluster, options, columns[name])
             elif isinstance(cluster, setups.Ours | peers.Nats | peers.NatsCluster):
                 backlog.measure(cluster, options, columns[name], f"{setup}.")
         if setup in LATENCIES:

@@ -11,6 +11,7 @@
   tools/bench --peers --setups replicas --rate 30000    only three replicas; the rate for latencies
   tools/bench --peers --setups production    three replicas, TLS, a user, 200 producers, a consumer
   tools/bench --peers --setups backlog production-backlog    a read from the disk, beside sends
+  tools/bench --peers --setups scattered-backlog    a backlog between another topic's messages
   tools/bench --security          ours without access control, with it, and with TLS
   tools/bench --security --setups executor    what a signature costs the broker's main thread
   tools/bench --pair              two replicas in controller mode beside three with DLedger
@@ -62,6 +63,9 @@ def parse_options():
                         help="megabytes of bodies in a backlog (default: 2000)")
     parser.add_argument("--backlog-queues", type=int, default=4,
                         help="queues of our backlog's topic (default: 4)")
+    parser.add_argument("--idle-reader", action="store_true",
+                        help="a backlog's reader gets only the CPU time that servers and senders "
+                             "leave, which is closer to a reader on another machine")
     parser.add_argument("--clients", nargs="+", choices=("cpp", "java"),
                         help="of the default comparison (default: both if Apache's servers are in "
                              "it, else cpp)")
