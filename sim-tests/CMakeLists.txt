@@ -238,6 +238,7 @@ rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc consol
 rmq_test(NAME proxy_test SRCS scenarios/proxy_calls_test.cc scenarios/proxy_ports_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/proxy_access_test.cc
   scenarios/proxy_leases_test.cc scenarios/proxy_lite_test.cc scenarios/proxy_advice_test.cc
+  scenarios/proxy_pipeline_test.cc
   DEPS rmq::harness rmq::mqadmin_commands)
 
 # Waits that are longer than the time between two elections.

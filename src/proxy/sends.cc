@@ -220,6 +220,7 @@ struct Sends::Send {
   Tick deadline;
   std::string topic_name;
   TopicPtr topic;
+  std::optional<Outcome<TopicPtr>> looked_up;  // empty until its lookup has ended
   std::vector<CheckedMessage> messages;
   // It has an entry for each message that is stored.
   InPlace<v2::SendMessageResponse, kBytesOfASendResponse> response;
@@ -233,6 +234,9 @@ struct Sends::Send {
   bool is_bound = false;  // to the broker of `target`
 };
 
+Sends::Sends(const Parts& parts) : parts_(parts) {}
+Sends::~Sends() = default;
+
 void Sends::Begin(const Caller& caller, Tick deadline, const v2::SendMessageRequest& request) {
   auto send = std::make_unique<Send>(caller, deadline);
   Outcome<std::vector<CheckedMessage>> messages = CheckMessages(parts_, caller, request);
@@ -240,8 +244,7 @@ void Sends::Begin(const Caller& caller, Tick deadline, const v2::SendMessageRequ
   send->messages = *std::move(messages);
   const v2::Resource& topic = request.messages(0).topic();
   send->topic_name = topic.name();
-  // A send must not overtake an earlier one whose lookup has just ended.
-  if (lookup_count_ == 0) send->topic = parts_.catalog.TopicIfKnown(topic);
+  if (!looking_up_.contains(topic.name())) send->topic = parts_.catalog.TopicIfKnown(topic);
   if (send->topic == nullptr ||
       !CheckTopicTakes(parts_, topic.name(), *send->topic, send->messages).has_value()) {
     return LookUpTopic(std::move(send), topic);
@@ -250,15 +253,28 @@ void Sends::Begin(const Caller& caller, Tick deadline, const v2::SendMessageRequ
 }
 
 void Sends::LookUpTopic(SendPtr send, const v2::Resource& topic) {
-  ++lookup_count_;
-  const Tick deadline = send->deadline;
-  parts_.calls.Spawn(deadline, [this, send = std::move(send), topic](Context& ctx) mutable {
-    Outcome<TopicPtr> found = TopicThatTakes(ctx, parts_, topic, send->messages);
-    --lookup_count_;
-    if (!found.has_value()) return Answer(*send, std::unexpected(found.error()));
-    send->topic = *std::move(found);
-    BeginRun(std::move(send));
+  Send& own = *looking_up_[topic.name()].emplace_back(std::move(send));
+  parts_.calls.Spawn(own.deadline, [this, &own, topic](Context& ctx) {
+    own.looked_up = TopicThatTakes(ctx, parts_, topic, own.messages);
+    ResumeInOrder(topic.name());
   });
+}
+
+// A client may have sent messages of one message group without waiting for each response.
+void Sends::ResumeInOrder(const std::string& topic) {
+  std::deque<SendPtr>& waiting = looking_up_.at(topic);
+  while (!waiting.empty() && waiting.front()->looked_up.has_value()) {
+    SendPtr send = std::move(waiting.front());
+    waiting.pop_front();
+    const Outcome<TopicPtr> found = send->looked_up.value_or(nullptr);
+    if (found.has_value()) {
+      send->topic = *found;
+      BeginRun(std::move(send));
+    } else {
+      Answer(*send, std::unexpected(found.error()));
+    }
+  }
+  if (waiting.empty()) looking_up_.erase(topic);
 }
 
 void Sends::BeginRun(SendPtr send) {

@@ -2,6 +2,11 @@
 // master, until its deadline.
 #pragma once
 
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+
 #include "proxy/parts.h"
 
 namespace rmq::proxy {
@@ -11,7 +16,8 @@ namespace rmq::proxy {
 // write. One executor.
 class Sends {
  public:
-  explicit Sends(const Parts& parts) : parts_(parts) {}
+  explicit Sends(const Parts& parts);
+  ~Sends();
 
   // Answers the call now or later, and then ends it among the calls under way.
   // REQUIRES: CallsUnderWay::Begin has just returned `deadline`.
@@ -22,6 +28,7 @@ class Sends {
   using SendPtr = std::unique_ptr<Send>;
 
   void LookUpTopic(SendPtr send, const v2::Resource& topic);
+  void ResumeInOrder(const std::string& topic);
   void BeginRun(SendPtr send);
   void Attempt(SendPtr send);
   void Attempted(SendPtr send, Result<wire::RemotingCommand>&& answer);
@@ -31,7 +38,8 @@ class Sends {
   void Answer(Send& send, const Outcome<void>& outcome);
 
   const Parts& parts_;
-  size_t lookup_count_ = 0;  // of the sends that are in a fiber
+  // By topic, in the order of their arrival: the sends that wait for a lookup. No list is empty.
+  std::map<std::string, std::deque<SendPtr>> looking_up_;
 };
 
 Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller& caller,
