@@ -133,7 +133,9 @@ Answer ServerRequests::ConsumeDirectly(Context& ctx, Request& request) {
   ConsumerMember* consumer = membership_->FindConsumer(header.consumer_group);
   if (consumer == nullptr) return NoSuchGroup(request, header.consumer_group);
   RestoreTopic(header.consumer_group, *messages.front());
-  return request.OkWithJson(consumer->ConsumeDirectly(ctx, messages.front()));
+  const auto result = consumer->ConsumeDirectly(ctx, messages.front());
+  if (result.has_value()) return request.OkWithJson(*result);
+  return request.Refuse(ResponseCode::kSystemError, result.error().message());
 }
 
 }  // namespace rmq::client

@@ -114,8 +114,9 @@ wire::ConsumerRunningInfo PullConsumer::RunningInfo() const {
   return info;
 }
 
-wire::ConsumeMessageDirectlyResult PullConsumer::ConsumeDirectly(Context&, MessagePtr) {
-  return {.consume_result = wire::CMResult::kLater, .remark = "a pull consumer has no listener"};
+Result<wire::ConsumeMessageDirectlyResult> PullConsumer::ConsumeDirectly(Context&, MessagePtr) {
+  return wire::ConsumeMessageDirectlyResult{.consume_result = wire::CMResult::kLater,
+                                            .remark = "a pull consumer has no listener"};
 }
 
 }  // namespace rmq::client

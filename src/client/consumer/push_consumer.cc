@@ -268,12 +268,14 @@ void PushConsumer::ResetOffsets(const std::map<MessageQueue, int64_t>& offsets) 
   for (const auto& [queue, offset] : offsets) Seek(queue, QueueOffset{offset});
 }
 
-wire::ConsumeMessageDirectlyResult PushConsumer::ConsumeDirectly(Context& ctx, MessagePtr message) {
+Result<wire::ConsumeMessageDirectlyResult> PushConsumer::ConsumeDirectly(Context& ctx,
+                                                                         MessagePtr message) {
   wire::ConsumeMessageDirectlyResult result{.order = options_.orderly};
   const auto guard = calls_.Enter();
-  if (!guard.has_value() || polled_) {
+  if (!guard.has_value()) return Fail(ErrorCode::kClosed, "the consumer is closing");
+  if (polled_) {
     result.consume_result = wire::CMResult::kLater;
-    result.remark = polled_ ? "the consumer has no listener" : "the consumer is closing";
+    result.remark = "the consumer has no listener";
     return result;
   }
   Context closing = ctx.WithCancellation(calls_.ending());

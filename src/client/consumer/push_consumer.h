@@ -94,7 +94,8 @@ class PushConsumer final : private ConsumerMember {
   wire::ConsumerRunningInfo RunningInfo() const override;
   std::map<MessageQueue, int64_t> Offsets(std::string_view topic) const override;
   void ResetOffsets(const std::map<MessageQueue, int64_t>& offsets) override;
-  wire::ConsumeMessageDirectlyResult ConsumeDirectly(Context& ctx, MessagePtr message) override;
+  Result<wire::ConsumeMessageDirectlyResult> ConsumeDirectly(Context& ctx,
+                                                             MessagePtr message) override;
 
   const PushConsumerOptions options_;
   const Listener listener_;

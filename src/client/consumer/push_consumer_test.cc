@@ -1772,6 +1772,33 @@ SIM_TEST(PushConsumer, ConsumesAMessageDirectlyWhenItIsAsked) {
   EXPECT_THAT(reader.bodies(), ElementsAre("x", "x"));
 }
 
+// MEMBERS-8, seed 459314403119. The listener's first call keeps Close waiting.
+SIM_TEST(PushConsumer, RefusesADirectMessageWhileItClosesInsteadOfFailingIt) {
+  FakeCluster cluster(sim);
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  broker.AddTopic("orders", 1);
+  broker.Append("orders", 0, "x");
+  ASSERT_TRUE(cluster.Start(ctx));
+  Reader reader(ctx, cluster, Options(), "*", [](Context& own, const MessageExt&, ConsumeContext&) {
+    static_cast<void>(own.SleepFor(seconds(12)));
+    return ConsumeResult::kSuccess;
+  });
+  Sleep(ctx, seconds(10));
+  runtime::TaskGroup closing(ctx);
+  closing.Spawn("close", [&](Context& own) { reader->Close(own); });
+  Sleep(ctx, milliseconds(100));
+
+  wire::RemotingCommand request = wire::MakeRequest(
+      RequestCode::kConsumeMessageDirectly,
+      wire::ConsumeMessageDirectlyResultRequestHeader{.consumer_group = "billing"});
+  request.body = broker.Record("orders", 0, 0);
+  const wire::RemotingCommand response = broker.Ask(ctx, reader.id(), request).value();
+  closing.Wait();
+
+  EXPECT_EQ(response.response_code(), wire::ResponseCode::kSystemError);
+  EXPECT_EQ(response.remark, "the consumer is closing");
+}
+
 // CLIENT-34.
 SIM_TEST(PushConsumer, ConsumesAMessageOfTheRetryTopicDirectlyUnderItsOwnTopic) {
   FakeCluster cluster(sim);

@@ -294,8 +294,9 @@ wire::ConsumerRunningInfo SimpleConsumer::RunningInfo() const {
   return info;
 }
 
-wire::ConsumeMessageDirectlyResult SimpleConsumer::ConsumeDirectly(Context&, MessagePtr) {
-  return {.consume_result = wire::CMResult::kLater, .remark = "a simple consumer has no listener"};
+Result<wire::ConsumeMessageDirectlyResult> SimpleConsumer::ConsumeDirectly(Context&, MessagePtr) {
+  return wire::ConsumeMessageDirectlyResult{.consume_result = wire::CMResult::kLater,
+                                            .remark = "a simple consumer has no listener"};
 }
 
 }  // namespace rmq::client

@@ -111,7 +111,8 @@ class SimpleConsumer final : private ConsumerMember {
   wire::ConsumerRunningInfo RunningInfo() const override;
   std::map<MessageQueue, int64_t> Offsets(std::string_view) const override { return {}; }
   void ResetOffsets(const std::map<MessageQueue, int64_t>&) override {}
-  wire::ConsumeMessageDirectlyResult ConsumeDirectly(Context& ctx, MessagePtr message) override;
+  Result<wire::ConsumeMessageDirectlyResult> ConsumeDirectly(Context& ctx,
+                                                             MessagePtr message) override;
 
   ClientInstance& client_;
   const SimpleConsumerOptions options_;
