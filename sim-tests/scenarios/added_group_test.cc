@@ -6,6 +6,7 @@
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/proxy_scenario.h"
 #include "wire/namesrv_headers.h"
+#include "wire/offset_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -228,6 +229,28 @@ SIM_TEST(AddedGroup, APushConsumerThatPausedKeepsItsBacklog) {
   s.Write(kAddedBroker, {"1", "2", "3"});
 
   EXPECT_THAT(s.RunPushConsumer(), ElementsAre("1", "2", "3"));
+}
+
+// POP-26, seed 459314403039. The first question leaves a connection that the power cut kills.
+SIM_TEST(AddedGroup, AsksABrokerThatHasLostPowerOnANewConnection) {
+  GrowingCluster s(ctx, sim);
+  s.AddTopicAt(kAddedBroker);
+  s.Write(kAddedBroker, {"1"});
+  const auto query_for = [&](const std::string& group) {
+    const wire::QueryConsumerOffsetRequestHeader header{.consumer_group = group,
+                                                        .topic = GrowingCluster::kLedger};
+    return s.client()
+        .Call(s.limited, s.cluster().broker_address(kAddedBroker),
+              wire::MakeRequest(wire::RequestCode::kQueryConsumerOffset, header))
+        .value()
+        .response_code();
+  };
+  ASSERT_EQ(query_for("before"), wire::ResponseCode::kQueryNotFound);
+  s.cluster().PowerCutBroker(kOldBroker);
+  ASSERT_TRUE(s.StartBroker(kOldBroker));
+  s.SleepFor(seconds(1));
+
+  EXPECT_EQ(query_for("after"), wire::ResponseCode::kQueryNotFound);
 }
 
 // A broker of the cluster without inspections, as Apache's and those of 0.2. Each group has

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "base/marks.h"
 #include "runtime/gate.h"
 
 namespace rmq::broker {
@@ -12,6 +13,11 @@ Result<wire::RemotingCommand> OtherGroups::Call(Context& ctx, const std::string&
   using enum wire::ResponseCode;
   Context timed = ctx.WithTimeout(seconds(1));
   Result<Peers::Response> response = peers_.Call(timed, address, request);
+  // A connection to a machine that has lost power looks open until it is used.
+  if (!response.has_value() && response.error().code() == ErrorCode::kConnectionReset) {
+    RMQ_REACHED("broker: a question to another replica group is repeated on a new connection");
+    response = peers_.Call(timed, address, request);
+  }
   if (!response.has_value()) {
     if (response.error().code() != ErrorCode::kRejected) return Fail(response.error());
     return wire::MakeResponse(request, kNoPermission, response.error().message());
