@@ -16,6 +16,7 @@
 #include "scenarios/scenario.h"
 #include "wire/base64.h"
 #include "wire/name_rules.h"
+#include "wire/send_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -351,6 +352,28 @@ SIM_TEST(Drain, KeepsLoneAndOrderedTopicsOpenAndWaitsForTheLastSend) {
   EXPECT_THAT(s.Ok(With(kDrainA, "-w 100")), HasSubstr("broker-a may go\n"));
   EXPECT_GE(ctx.Now() - sent, seconds(59));
   EXPECT_THAT(s.consumed, ElementsAre(Pair("by a stale route", 1)));
+}
+
+// SCALE-22, seed 9000041. The recall meets both copies, and the wheel's count is 1 after it.
+SIM_TEST(Drain, DoesNotWaitForATimerThatWasSentTwiceAndRecalled) {
+  Site s(ctx, sim, {});
+  wire::RemotingCommand send = wire::MakeRequest(wire::RequestCode::kSendMessageV2);
+  wire::Properties properties;
+  properties.Set(wire::kPropertyUniqKey, "0123456789ABCDEF");
+  properties.Set("TIMER_DELIVER_MS", fmt::to_string(s.In(hours(1)).ms));
+  wire::EncodeSendMessageHeader({.topic = "orders", .properties = properties.ToString()},
+                                send.ext_fields);
+  send.body = Bytes::Copy("twice");
+  std::string handle;
+  for (int i = 0; i < 2; ++i) {
+    const wire::RemotingCommand response = s.client().Call(ctx, s.Master(0), send).value();
+    handle = wire::DecodeHeader<wire::SendMessageResponseHeader>(response).value().recall_handle;
+  }
+  s.Sleep(seconds(2));
+  ASSERT_GT(s.Left()["timers"], 0);
+  s.producer().Recall(ctx, handle).value();
+  s.Sleep(seconds(2));
+  EXPECT_EQ(s.Left()["timers"], 0);
 }
 
 // SCALE-13, SCALE-14, SCALE-22.

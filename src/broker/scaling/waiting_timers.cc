@@ -46,7 +46,9 @@ Result<bool> WaitingTimers::CatchUp(Context& ctx, Tick until) {
       RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record.view()));
       Take(message);
     }
-    next_ = std::max(got.next_begin, *next_ + 1);
+    const QueueOffset next = std::max(got.next_begin, *next_ + 1);
+    has_skipped_ |= next - *next_ > got.message_count;
+    next_ = next;
     ForgetDelivered();
     RMQ_TRY(ctx.Yield());
   }
@@ -119,9 +121,9 @@ int64_t WaitingTimers::count() const {
   const QueueOffset end = store_.MaxOffset(wire::kTimerTopic, 0).value_or(QueueOffset{});
   const int64_t listed = std::ssize(waiting_) + left_out_count_ +
                          std::max<int64_t>(end - next_.value_or(QueueOffset{}), 0);
-  // The wheel also knows of records that can't be read at the moment.
+  // The wheel also knows of the records that could not be read.
   const store::TimerStore* wheel = timed_.timers();
-  if (wheel == nullptr || wheel->untaken_count() > 0) return listed;
+  if (!has_skipped_ || wheel == nullptr || wheel->untaken_count() > 0) return listed;
   return std::max(listed, wheel->waiting_count());
 }
 

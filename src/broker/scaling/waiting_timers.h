@@ -1,5 +1,5 @@
 // WaitingTimers lists the timed messages that are neither delivered, recalled nor moved. The wheel
-// only counts them, and its count is too low after a recall that has found no message.
+// only counts them, and its count is wrong after a recall that has found no message, or several.
 //
 // It reads the timer topic, a part with each call, and keeps 80 bytes for each of the first million
 // messages. It reads the others again when half of those are gone. Only a master uses it. One
@@ -58,6 +58,7 @@ class WaitingTimers {
   std::set<Key> marks_;                 // that may meet their message later
   std::optional<QueueOffset> no_room_;  // the first message that was left out
   int64_t left_out_count_ = 0;
+  bool has_skipped_ = false;  // a record that is damaged or has expired
 };
 
 }  // namespace rmq::broker
