@@ -17,7 +17,7 @@ namespace {
 
 constexpr size_t kMostGoneRows = 10'000;
 constexpr size_t kSurveyedLiteTopics = 10;
-// Measuring the lag in lite topics takes at most one part in so many of the time.
+// Summing up the lag in lite topics takes at most one part in so many of the time.
 constexpr int kLiteMeasureShare = 50;
 constexpr size_t kFewestTimeReads = 16;
 constexpr size_t kMostTimeReads = 2000;
@@ -107,6 +107,8 @@ void Surveyor::MeasureLightQueues(Context& ctx) {
   std::map<std::string, wire::SurveyedLite> measured;
   auto sums = SumLightBacklogs(ctx, store_, metadata_, kSurveyedLiteTopics)
                   .value_or(std::map<LightSumName, LightSum>());
+  // The reads below are left out, or one slow read of the disk would freeze the lag for minutes.
+  const nanoseconds summing = ctx.Now() - begun;
   for (auto& [name, sum] : sums) {
     const bool is_bound = name.topic != wire::kLmqPrefix;
     wire::SurveyedLite& row = measured[name.group];
@@ -127,7 +129,7 @@ void Surveyor::MeasureLightQueues(Context& ctx) {
     }
   }
   if (ctx.Check().has_value()) lite_ = std::move(measured);
-  next_lite_measure_ = begun + (ctx.Now() - begun) * kLiteMeasureShare;
+  next_lite_measure_ = begun + summing * kLiteMeasureShare;
 }
 
 void Surveyor::Look() {

@@ -106,6 +106,30 @@ SIM_TEST(Backlog, AllReportsCountALightQueue) {
   EXPECT_THAT(desk.Left(), testing::IsEmpty());
 }
 
+// BACKLOG-4, seed 9100130. After the restart, the time of the oldest message comes from the disk.
+SIM_TEST(Backlog, ASlowDiskDoesNotFreezeTheLagOfLightQueuesInSnapshots) {
+  BacklogDesk desk(ctx, sim);
+  const std::string to_light_queue = Property("INNER_MULTI_DISPATCH", "%LMQ%a");
+  desk.Put("1", to_light_queue);
+  desk.Ask(CommitRequest("G", "%LMQ%a", 0, 0));
+  ASSERT_TRUE(desk.broker.StopAndWait(ctx));
+  desk.KillAndStart();
+  bool is_slow = true;
+  runtime::TaskGroup faults(ctx);
+  faults.Spawn("slow each operation", [&](Context& own) {
+    while (is_slow && own.SleepFor(milliseconds(1)).has_value()) {
+      desk.broker.disk().StallFor(milliseconds(100));
+    }
+  });
+  desk.Wait(milliseconds(2));
+  EXPECT_EQ(desk.LagInSnapshot(), 1);
+  is_slow = false;
+  faults.Wait();
+  desk.Put("2", to_light_queue);
+  desk.Wait(seconds(2));
+  EXPECT_EQ(desk.LagInSnapshot(), 2);
+}
+
 // BACKLOG-2, BACKLOG-5.
 SIM_TEST(Backlog, ADrainListsLightQueuesOfImplicitGroupsAndOfNoGroup) {
   BacklogDesk desk(ctx, sim);
