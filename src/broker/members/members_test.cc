@@ -584,6 +584,22 @@ SIM_TEST(PoppingMembers, HoldBackOnlyTheMessageGroupOfAnOwedMessage) {
   EXPECT_THAT(desk.PopBodies({.exp = "A || B", .order = true}), ElementsAre("B0", "A1"));
 }
 
+// MEMBERS-16, seed 9120097. The tags Aa and BB have the same hash.
+SIM_TEST(PoppingMembers, ReportNoDropOfAMessageWhoseTagHasOnlyCollided) {
+  Rollout desk(ctx, sim);
+  desk.old.Subscribe("BB");
+  desk.fresh.Subscribe("BB");
+  desk.PutAll({"BB0"}, Property("__SHARDINGKEY", "x"));
+  const std::vector<TestDelivery> first = desk.Pop({.exp = "BB", .order = true});
+  ASSERT_THAT(first, SizeIs(1));
+  desk.PutAll({"Aa1"}, Property("__SHARDINGKEY", "x"));
+  EXPECT_THAT(desk.PopBodies({.exp = "BB", .order = true}), IsEmpty());
+  desk.fresh.Subscribe("C");
+  desk.Ack(first[0]);
+  EXPECT_THAT(desk.PopBodies({.exp = "BB", .order = true}), IsEmpty());
+  EXPECT_EQ(Dropped(desk.client, desk.broker), DropCounts());
+}
+
 // MEMBERS-5. A new member may read before its first heartbeat has reached this broker.
 SIM_TEST(PoppingMembers, LeaveAMessageThoughNoHeartbeatHasNamedTheirFilter) {
   Rollout desk(ctx, sim);

@@ -587,6 +587,11 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
         break;
       }
       RMQ_SOMETIMES("broker: a message waits behind its message group", waits);
+      // Only the hash of its tag has matched. If it waited, it might be reported as dropped later.
+      if (waits && !picking.choice.has_value() &&
+          !SelectsExactly(&picking.selector, messages[i].properties)) {
+        continue;
+      }
       // The store has applied the filter of a group whose members are alike.
       const bool is_for_this_pop =
           (!target.has_retries() && !picking.choice.has_value()) ||
