@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
+#include <ranges>
 
 #include "base/marks.h"
 #include "client/admin/admin_controller.h"
@@ -128,13 +130,22 @@ std::optional<int> Runbook::Settle(Context& ctx) {
   return std::nullopt;
 }
 
+bool Runbook::SharesItsId(int member) {
+  const std::string id = ReadReplicaFile(machine(member)).store_id;
+  return std::ranges::any_of(std::views::iota(0, size()), [&](int other) {
+    return other != member && !id.empty() && ReadReplicaFile(machine(other)).store_id == id;
+  });
+}
+
 // The steps of docs/replication.md, the mildest first. None of them removes a log.
 void Runbook::Intervene(Context& ctx, const Status& status, int attempt) {
   if (!shape_.elects()) return ChooseMaster(ctx, status, attempt);
   if (shape_.has_sites()) return RepeatTakeover(ctx, status);
   if (!shape_.has_controllers()) return;
-  if (clones_.empty() && status.masters.empty()) return ForceElection(ctx, attempt);
-  for (const int member : std::exchange(clones_, {})) {
+  const bool has_clone = std::ranges::any_of(clones_, std::bind_front(&Runbook::SharesItsId, this));
+  if (!has_clone && status.masters.empty()) return ForceElection(ctx, attempt);
+  for (const int member : clones_) {
+    if (!SharesItsId(member)) continue;
     RMQ_REACHED("swarm: the operator gives a cloned store an identity of its own");
     Stop(ctx, member);
     ha::ReplicaState state = ReadReplicaFile(machine(member));

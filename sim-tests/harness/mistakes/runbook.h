@@ -32,7 +32,7 @@ class Runbook {
   void SetMode(GroupMode mode, int master);
   // The site at which the operator wants the master.
   void SetHome(std::string_view site) { home_ = site; }
-  // The member has a copy of another member's store.
+  // The member has a copy of another member's store. A backup may bring that copy back later.
   void NoteClone(int member) { clones_.insert(member); }
 
   // Starts all members, and waits until they follow one master. Returns its node. Reports I15 and
@@ -54,6 +54,7 @@ class Runbook {
     std::string text;  // what each member says
   };
   Status FetchStatus(Context& ctx);
+  bool SharesItsId(int member);
   void Intervene(Context& ctx, const Status& status, int attempt);
   void RepeatTakeover(Context& ctx, const Status& status);
   void ChooseMaster(Context& ctx, const Status& status, int attempt);
