@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "wire/json_bean.h"
 #include "wire/name_rules.h"
 #include "wire/pull_headers.h"
@@ -67,6 +69,19 @@ bool OffsetRule::MayBeHeldBack(const std::string& group, const MessageQueue& que
          oracle.filters().MayBeOwed(group, queue.topic, known->second.properties);
 }
 
+bool OffsetRule::MayFollowExpired(const MessageQueue& queue, int64_t offset) {
+  if (!cluster_.oracle().messages_have_expired()) return false;
+  const KnownRecords::Places& places = records_.InQueue(queue);
+  const auto before = places.find(offset - 1);
+  if (before == places.end()) return true;
+  // A follower may have forwarded the request.
+  return std::ranges::any_of(
+      cluster_.NodesOf(Cluster::BrokerNamed(queue.broker_name)), [&](int node) {
+        const std::vector<int64_t> files = cluster_.LogOf(node).Files();
+        return !files.empty() && before->second.subject.log_offset < files.front();
+      });
+}
+
 void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& response) {
   if (call.node < 0 || call.code() != wire::RequestCode::kQueryConsumerOffset ||
       response.response_code() != wire::ResponseCode::kSuccess) {
@@ -76,11 +91,12 @@ void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& res
   const int64_t offset = NumberField(response, "offset");
   const std::set<int64_t>& committed = records_.Commits(group, queue);
   // A group without an offset may be sent to the queue's first message (POP-26). The deletion of
-  // a topic takes its offsets along, and a purge moves its first message.
+  // a topic takes its offsets along, and a purge or retention moves its first message.
   const bool may_be_start = TextField(call.request, "setZeroIfNotFound") != "false" &&
                             (committed.empty() || offset <= *committed.begin() ||
                              cluster_.oracle().WasDeleted(queue.broker_name, queue.topic) ||
-                             cluster_.oracle().WasPurged(queue.broker_name, queue.topic));
+                             cluster_.oracle().WasPurged(queue.broker_name, queue.topic) ||
+                             MayFollowExpired(queue, offset));
   if (committed.contains(offset) || may_be_start || wire::IsLmq(queue.topic) ||
       wire::IsSystemGroup(group) || moved_by_broker_.contains({group, queue.topic}) ||
       moved_by_broker_.contains({group, ""}) || MayBeHeldBack(group, queue, offset)) {

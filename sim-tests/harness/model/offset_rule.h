@@ -19,6 +19,8 @@ class OffsetRule final : public Rule {
   void Answered(const Exchange& call, const wire::RemotingCommand& response) override;
 
  private:
+  // Whether the message in front of `offset` may have expired with its log file.
+  bool MayFollowExpired(const MessageQueue& queue, int64_t offset);
   bool MayBeHeldBack(const std::string& group, const MessageQueue& queue, int64_t offset);
 
   Cluster& cluster_;
