@@ -342,7 +342,9 @@ journey("markup in keys, tags, bodies, properties and client ids stays text", as
 });
 
 journey("a search in bodies shows its progress, pauses, and goes on", async (open) => {
-  await topicWith("Haystack", 40_100, (i) => [i === 5 ? "a Needle" : "hay", {}]);
+  // The search must not reach the needle in its first two parts of 20,000 messages. One queue
+  // ensures that, because messages of the same millisecond have no order across queues.
+  await topicWith("Haystack", 40_100, (i) => [i === 5 ? "a Needle" : "hay", { queue: 0 }]);
   const page = await open(server, "messages?q=needle&topic=Haystack");
   let resolve;
   const paused = new Promise((done) => (resolve = done));
