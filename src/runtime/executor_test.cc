@@ -12,6 +12,7 @@
 #include <stdexcept>
 
 #include "base/hash.h"
+#include "runtime/background_turns.h"
 #include "runtime/channel.h"
 #include "runtime/context.h"
 #include "runtime/gate.h"
@@ -94,6 +95,42 @@ TEST_F(ExecutorTest, ASleepForNoTimeLetsOthersRun) {
   }
   Run();
   EXPECT_THAT(said_, ElementsAre("a", "b", "a", "b"));
+}
+
+class BackgroundTurnsTest : public ExecutorTest {
+ protected:
+  void SpawnLongSteps(const char* name) {
+    Spawn(gate_, [this, name](Context& ctx) {
+      for (int step = 0; step < 2; ++step) {
+        EXPECT_TRUE(turns_.Await(ctx).has_value());
+        Say(name);
+      }
+    });
+  }
+  void SpawnRequest(int passes) {
+    Spawn(gate_, [this, passes](Context& ctx) {
+      for (int pass = 0; pass < passes; ++pass) EXPECT_TRUE(ctx.Yield().has_value());
+      Say("request");
+    });
+  }
+
+  BackgroundTurns turns_;
+  Gate gate_;
+};
+
+TEST_F(BackgroundTurnsTest, ARequestPassesBeforeTheLongStepsWhichAlternate) {
+  SpawnLongSteps("a");
+  SpawnLongSteps("b");
+  SpawnRequest(/*passes=*/5);
+  Run();
+  EXPECT_THAT(said_, ElementsAre("request", "a", "b", "a", "b"));
+}
+
+TEST_F(BackgroundTurnsTest, AnExecutorThatIsNeverIdleStillGrantsTurns) {
+  SpawnLongSteps("a");
+  SpawnRequest(/*passes=*/100);
+  Run();
+  EXPECT_THAT(said_, ElementsAre("a", "a", "request"));
 }
 
 TEST_F(ExecutorTest, ADeadlineEndsAWaitAndOnlyItsOwn) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/marks.h"
 #include "store/repair/unreadable.h"
@@ -11,8 +12,8 @@ namespace rmq::store {
 namespace {
 
 constexpr size_t kMostSharedBlocks = 32;
-// A read from the page cache does not suspend, and one of this size delays all other requests.
-constexpr size_t kLongCopyBytes = 64 << 10;
+// A read from the page cache does not suspend. To copy or verify this much delays other requests.
+constexpr int64_t kLongStepBytes = 64 << 10;
 
 }  // namespace
 
@@ -33,17 +34,18 @@ Result<void> RecordReader::Load(Context* ctx, CommitLogOffset at, size_t size, B
     return {};
   }
   if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
+  const int64_t wanted = std::max(static_cast<int64_t>(size), until.value_or(at) - at + kReadAlong);
   if (const Block* shared = until.has_value() ? FindShared(at, size) : nullptr) {
     RMQ_REACHED("store: a reader finds what another has read");
     block = *shared;
     block.shared = true;
-    return {};
+  } else {
+    const uint64_t resets = state_.hot.resets();
+    RMQ_TRY(block, ReadFile(*ctx, at, size, std::min(wanted, readable)));
+    if (until.has_value() && resets == state_.hot.resets()) Share(block);
   }
-  const int64_t wanted = std::max(static_cast<int64_t>(size), until.value_or(at) - at + kReadAlong);
-  const uint64_t resets = state_.hot.resets();
-  RMQ_TRY(block, ReadFile(*ctx, at, size, std::min(wanted, readable)));
-  if (until.has_value() && resets == state_.hot.resets()) Share(block);
-  if (block.bytes.size() >= kLongCopyBytes) static_cast<void>(ctx->Yield());
+  // STORE-112. The block is there even if `ctx` ends meanwhile.
+  if (std::min(wanted, std::ssize(block.bytes)) >= kLongStepBytes) std::ignore = turns_.Await(*ctx);
   return {};
 }
 
