@@ -595,6 +595,20 @@ SIM_TEST_OPTIONS(Connection, WritesAllOfMuchThatComesAtOnce, 1, WithWideWindows(
   EXPECT_EQ(answered, 200);
 }
 
+// CONN-7.
+SIM_TEST_OPTIONS(Connection, WritesALargeResponseInParts, 1, WithWideWindows()) {
+  StreamPair streams = MakeStreams(ctx, sim);
+  int writes = 0;
+  EchoHandler handler;
+  const auto connection = Connection::Start(
+      sim.runtime(), std::make_unique<CountingStream>(std::move(streams.b), writes), handler, {});
+  const std::string body(2 << 20, 'x');
+  WriteFully(ctx, *streams.a, AsBytes(FrameOf(EchoRequest(body), 1))).value();
+  EXPECT_TRUE(ReadFrame(ctx, *streams.a).value().body.text() == body);
+  EXPECT_GE(writes, 8);
+  connection->Close();
+}
+
 SIM_TEST(Connection, ACallThatWaitsForRoomEndsWithItsConnection) {
   for (const bool in_order : {false, true}) {
     StreamPair streams = MakeStreams(ctx, sim);

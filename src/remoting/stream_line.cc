@@ -18,11 +18,22 @@ constexpr size_t kSlicesPerWrite = 64;
 constexpr size_t kRequestsWrittenAhead = 32;
 // So much is read and written before the others have their turn.
 constexpr int kReadsPerTurn = 4;
-constexpr size_t kWrittenPerTurn = 1024 * 1024;
+constexpr size_t kWrittenPerTurn = 256 * 1024;
 constexpr milliseconds kLongestSharing{100};
 
 bool WouldBlock(const Error& error) {
   return error.code() == ErrorCode::kWouldBlock;
+}
+
+// Shortens `slices` to what one turn may write. A socket takes megabytes in one call.
+std::span<const Slice> WithinOneTurn(std::span<Slice> slices) {
+  size_t room = kWrittenPerTurn;
+  size_t count = 0;
+  for (; count < slices.size() && room > 0; ++count) {
+    slices[count] = slices[count].first(std::min(room, slices[count].size()));
+    room -= slices[count].size();
+  }
+  return slices.first(count);
 }
 
 }  // namespace
@@ -186,7 +197,8 @@ size_t StreamLine::WriteOnce() {
   if (!write_error_.has_value()) {
     std::array<Slice, kSlicesPerWrite> slices;
     const size_t count = outbound.Gather(slices);
-    const Result<size_t> written = state_.stream->TryWrite(std::span(slices).first(count));
+    const Result<size_t> written =
+        state_.stream->TryWrite(WithinOneTurn(std::span(slices).first(count)));
     if (written.has_value()) {
       outbound.Drop(*written);
       last_activity_ = executor_.Now();
