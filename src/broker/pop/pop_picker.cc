@@ -551,13 +551,16 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
     UpdateChoice(picking);
     const store::MessageFilter* wanted = &filter;
     if (picking.choice.has_value()) wanted = &*picking.choice;
+    // STORE-104. A choice between members reads the state of the executor.
+    const bool offloads = self_.config.network_threads > 0 && !picking.choice.has_value();
     RMQ_TRY(const store::GetResult got,
             store_.Get(picking.ctx, {.topic = target.topic,
                                      .queue_id = target.queue_id,
                                      .from = from,
                                      .max_count = static_cast<int32_t>(count),
                                      .max_bytes = batch.room_bytes(),
-                                     .filter = target.has_retries() ? nullptr : wanted}));
+                                     .filter = target.has_retries() ? nullptr : wanted,
+                                     .offloads = offloads}));
     RMQ_TRY(answers_.CheckRoom());
     queue = leases_.Find(target.key, target.queue_id);
     if (queue == nullptr || queue->begun() != begun || got.next_begin <= from) break;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/marks.h"
 #include "broker/pop/lease_holders.h"
 #include "broker/pop/pop_for_test.h"
 #include "broker/tables/metadata.h"
@@ -139,6 +140,28 @@ SIM_TEST(Pop, AKillInAQuietTimeProlongsALeaseByTenSecondsAtMost) {
   desk.Wait(seconds(95));
   desk.KillAndStart();
   EXPECT_THAT(desk.PopBodies({.poll_time = 15'000}), ElementsAre("a"));
+}
+
+struct OffloadedReads final : MarkWatcher {
+  void Reached(const Mark& mark, int64_t /*value*/) override {
+    if (std::string_view(mark.name).contains("verified on another thread")) ++count;
+  }
+  int count = 0;
+};
+
+// STORE-104.
+SIM_TEST(Pop, GetsTheMessagesThatAnotherThreadHasVerified) {
+  PopDesk desk(ctx, sim);
+  const std::vector<std::string> bodies = {std::string(20'000, 'a'), std::string(20'000, 'b')};
+  for (const std::string& body : bodies) desk.Put(body);
+  ASSERT_TRUE(desk.broker.StopAndWait(ctx));
+  desk.client.Disconnect(desk.broker);
+  ASSERT_TRUE(desk.broker.StartAndWait(ctx, {{"serverSelectorThreads", "1"}}));
+  OffloadedReads offloaded;
+  mark_watcher = &offloaded;
+  EXPECT_TRUE(desk.PopBodies() == bodies);
+  mark_watcher = nullptr;
+  EXPECT_EQ(offloaded.count, 1);
 }
 
 // POP-2.
