@@ -28,12 +28,14 @@ SCATTERED_COUNT, OTHER_BODY_BYTES = 20_000, 64 << 10
 NO_TIME_LIMIT = ["--seconds", "3600"]
 MOST_CACHED = 0.01  # share of a log that may stay in the page cache
 LEAST_FROM_DISK = 0.8  # share of a log; a server may have the rest in its own memory
+# One send in so many is slower than each percentile.
+PERCENTILES = {"p50_us": 2, "p90_us": 10, "p99_us": 100, "p999_us": 1000}
 
 
 def rows(prefix: str, what: str) -> list[Row]:
     def latencies(key: str, when: str) -> list[Row]:
         return [row._replace(what=f"{row.what} of sends {when}")
-                for row in latency_rows(f"{prefix}{key}", "99", "99.9")]
+                for row in latency_rows(f"{prefix}{key}", "50", "90", "99", "99.9")]
     read = f"{prefix}read"
     return [
         *by_client(LIBRARY, rate_row(read, f"{what}: read a cold backlog"), cpu_row(read),
@@ -146,7 +148,7 @@ def add_latencies(column: Column, prefix: str, read: Result, sends: Result,
         first = max(0, round((begin - sends["began"]) * rate))
         ordered = sorted(sends["send_latencies_ns"][first:first + round(seconds * rate)])
         return {name: ordered[(len(ordered) - 1) * (one_in - 1) // one_in] / 1000
-                for name, one_in in (("p99_us", 100), ("p999_us", 1000)) if len(ordered) >= one_in}
+                for name, one_in in PERCENTILES.items() if len(ordered) >= max(one_in, 100)}
 
     before = percentiles(sends["began"], options.seconds)
     during = percentiles(read["ended"] - read["seconds"], read["seconds"])
