@@ -316,6 +316,20 @@ SITES_TEST(AFarSiteThatIsAwayShowsItsLagAndFailsNeitherHaStatusNorAFailover, 1) 
   EXPECT_THAT(s.Mqadmin("siteStatus -c sim"), ContainsRegex("west learner waits 6[0-9]\\."));
 }
 
+// SITE-4, seed 377439436066. Without its controllers and its slave, the master commits nothing.
+SIM_TEST(ControllerSites, TheLagOfAFarSiteCountsARecordThatIsNotCommitted) {
+  TwoSites s(ctx, sim, GroupMode::kController);
+  const int master = s.Begin();
+  s.SleepFor(seconds(2));
+  s.Part();
+  s.KillControllers("east");
+  sim.Partition({&s.group().machine(0)}, {&s.group().machine(1)});
+  const Tick sent_at = s.now();
+  EXPECT_NE(s.Send(master, "uncommitted"), ResponseCode::kSuccess);
+  s.SleepFor(sent_at + milliseconds(30'700) - s.now());
+  EXPECT_THAT(s.Mqadmin("haStatus -c sim"), ContainsRegex("#SiteLagSeconds\twest\t30\\."));
+}
+
 // SITE-11. The controllers keep the term of the takeover when the broker name is freed.
 SIM_TEST(ControllerSites, ABrokerNameIsUsedAgainAfterATakeover) {
   TwoSites s(ctx, sim, GroupMode::kController);

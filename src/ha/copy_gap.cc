@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/marks.h"
+#include "wire/message.h"
 #include "wire/name_rules.h"
 
 namespace rmq::ha {
@@ -44,6 +46,28 @@ Result<LogSample> SampleLog(Context& ctx, store::ReplicatedLog& log, int64_t fro
     sample.end = next.value;
   }
   return sample;
+}
+
+// The store time of the first message record from `at` on. Unlike a scan, this also sees the
+// records that are not committed. REQUIRES: a record begins at `at`.
+Result<std::optional<WallTime>> ReadFirstStoreTime(Context& ctx, store::ReplicatedLog& log,
+                                                   CommitLogOffset at) {
+  std::string head;
+  while (at + std::ssize(head) < log.written()) {
+    RMQ_TRY(const Bytes part, log.Read(ctx, at + std::ssize(head), wire::kMinStoredMessageSize));
+    head += part.text();
+    if (head.size() < wire::kRecordHeadSize) continue;
+    const Slice bytes = AsBytes(head);
+    RMQ_TRY(const wire::RecordHead record, wire::PeekRecord(bytes));
+    if (record.kind == wire::RecordKind::kBlank) {
+      at = at + int64_t{record.total_size};
+      head.clear();
+    } else if (head.size() >= wire::kMinStoredMessageSize) {
+      const auto sys_flag = LoadBigEndian<int32_t>(&bytes[wire::kSysFlagAt]);
+      return WallTime{LoadBigEndian<int64_t>(&bytes[wire::StoreTimeAt(sys_flag)])};
+    }
+  }
+  return std::nullopt;
 }
 
 int64_t MillisSince(const Node& node, WallTime time) {
@@ -88,8 +112,11 @@ std::optional<int64_t> KnownEndOf(const Node& node, const std::string& name) {
 
 Result<milliseconds> AgeOfLogFrom(Context& ctx, Node& node, int64_t offset) {
   RMQ_TRY(const LogSample sample, SampleLog(ctx, node.log, offset, /*max_bytes=*/1));
-  return milliseconds(sample.first_record.has_value() ? MillisSince(node, *sample.first_record)
-                                                      : 0);
+  if (sample.first_record.has_value()) return milliseconds(MillisSince(node, *sample.first_record));
+  RMQ_TRY(const std::optional<WallTime> uncommitted,
+          ReadFirstStoreTime(ctx, node.log, CommitLogOffset{sample.end}));
+  RMQ_SOMETIMES("ha: a far replica lacks only uncommitted records", uncommitted.has_value());
+  return milliseconds(uncommitted.has_value() ? MillisSince(node, *uncommitted) : 0);
 }
 
 // `copy` comes from a client, and a scan from the middle of a record would report damage. So the
