@@ -81,6 +81,37 @@ SIM_TEST(MessageReader, ReadsTheFileOnceForQueuesWhoseMessagesAlternate) {
   store->Close(ctx).value();
 }
 
+// A reader asks for the tag of a message before it takes the block, and for its properties after.
+class OtherWorkBetween final : public MessageFilter {
+ public:
+  explicit OtherWorkBetween(runtime::Executor& executor) : executor_(executor) {}
+  [[nodiscard]] bool MatchesTagsCode(int64_t /*code*/) const override {
+    executor_.Defer([has_run = has_run_] { *has_run = true; });
+    return true;
+  }
+  [[nodiscard]] bool looks_at_properties() const override { return true; }
+  [[nodiscard]] bool MatchesProperties(std::string_view /*properties*/) const override {
+    return *has_run_;
+  }
+
+ private:
+  runtime::Executor& executor_;
+  std::shared_ptr<bool> has_run_ = std::make_shared<bool>(false);
+};
+
+// STORE-112. The second reader needs no disk for the block, so nothing else suspends it.
+SIM_TEST(MessageReader, GivesWayAfterALargeBlockThatAnotherReaderHasRead) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  for (int i = 0; i < 8; ++i) store->Put(ctx, TestMessage("t", 0, std::string(9000, 'x'))).value();
+  Reopen(ctx, sim, store);
+  ASSERT_EQ(store->Get(ctx, {.topic = "t"}).value().message_count, 8);
+
+  const OtherWorkBetween other_work(ctx.executor());
+  EXPECT_EQ(store->Get(ctx, {.topic = "t", .filter = &other_work}).value().message_count, 8);
+  EXPECT_EQ(store->Stats().cold_read_count, 1);
+  store->Close(ctx).value();
+}
+
 SIM_TEST(MessageReader, ReadsMessagesThatLieFarApartOneByOne) {
   auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
   for (int i = 0; i < 60; ++i) {
