@@ -1,8 +1,6 @@
 // A broker with access control is changed only by users and by servers that prove the inner secret
 // (ACCESS-50 to ACCESS-56). The NameServer has no access control here, so anything can register.
-#include "access/delegate.h"
 #include "access/delegation.h"
-#include "access/refusal_log.h"
 #include "controller/controller.h"
 #include "proxy/brokers.h"
 #include "remoting/client.h"
@@ -294,38 +292,6 @@ SIM_TEST(ServerProof, AServersSignatureDoesNotPassForThatOfAClientBehindAProxy) 
   EXPECT_FALSE(is_allowed({.signature = access::SigningKey(inner.secret).SignText(text),
                            .signed_text = text,
                            .user = inner.name}));
-}
-
-// ACCESS-13. The mock poses as a broker of 0.2, and approves of any client.
-SIM_TEST(ServerProof, AProxysRequestOnBehalfOfAClientHoldsOnlyWithTheClientsProof) {
-  CatalogScenario s(ctx, sim, 1, kSwitchedOff);
-  s.StartAll();
-  s.Ok("createUser -c sim -u ada -p secret");
-  RemotingCommand by_name;
-  const auto as_old_broker = [&](std::string_view, RemotingCommand request, nanoseconds,
-                                 access::Delegate::Done done) {
-    RemotingCommand response = wire::MakeResponse(request, ResponseCode::kSuccess);
-    response.body = Bytes::Copy(wire::ToJson(access::Verdict{.allowed = true}));
-    if (!request.ext_fields.Find(access::kUserField).has_value()) {
-      response = wire::MakeResponse(request, ResponseCode::kNoPermission,
-                                    std::string(access::kUnsignedRemark));
-    }
-    by_name = std::move(request);
-    done(std::move(response));
-  };
-  access::Delegate proxy(sim.runtime().clock(), as_old_broker, SimulatedInnerUser(),
-                         access::Level::kOpen);
-  MockBroker mock(ctx, sim, s);
-  const auto code_with = [&](const std::string& password) {
-    const access::Proof proof{"ada", "a time", access::SigningKey(password).SignText("a time")};
-    proxy.Call(mock.address(), access::Principal::Client(IpAddress::Any(), proof),
-               CommandOf(RequestCode::kCheckClientConfig, {}, "{ }"), seconds(1),
-               [](const Result<RemotingCommand>&) {});
-    EXPECT_EQ(by_name.ext_fields.Find(access::kOnBehalfOfField), "ada");
-    return mock.Call(s.at(0).address, by_name).response_code();
-  };
-  EXPECT_EQ(code_with("a guess"), ResponseCode::kNoPermission);
-  EXPECT_NE(code_with("secret"), ResponseCode::kNoPermission);
 }
 
 // Whether a consumer group that a client names at b0 gets the settings that a mock broker tells.

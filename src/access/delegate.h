@@ -6,14 +6,13 @@
 #pragma once
 
 #include <functional>
-#include <map>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "access/delegation.h"
+#include "base/result.h"
+#include "base/time.h"
 #include "base/unique_function.h"
-#include "runtime/clock.h"
 
 namespace rmq::access {
 
@@ -25,8 +24,8 @@ class Delegate {
       std::function<void(std::string_view address, wire::RemotingCommand, nanoseconds, Done)>;
 
   // Brokers check clients at least as far as `level`. Without an inner user all requests go
-  // unsigned. It outlives the calls of `transport`.
-  Delegate(runtime::Clock& clock, Transport transport, const Credentials& inner_user, Level level);
+  // unsigned.
+  Delegate(Transport transport, const Credentials& inner_user, Level level);
 
   // `done` is called once, through the run queue.
   void Call(const std::string& address, const Principal& principal, wire::RemotingCommand request,
@@ -35,23 +34,10 @@ class Delegate {
   void MarkRelayed(const IpAddress& source, wire::RemotingCommand& request);
 
  private:
-  struct PendingCall {
-    std::string address;
-    Principal principal;
-    wire::RemotingCommand request;
-    Tick deadline;
-    Done done;
-  };
-
-  void CallWithProof(std::unique_ptr<PendingCall> call);
-  void CallByName(std::unique_ptr<PendingCall> call);
-
-  runtime::Clock& clock_;
   const Transport transport_;
   const std::string inner_name_;
   const Level level_;
   std::optional<SigningKey> key_;
-  std::map<std::string, Tick> takes_no_proofs_until_;  // by address
 };
 
 }  // namespace rmq::access

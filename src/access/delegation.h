@@ -34,7 +34,8 @@ struct Proxied {
   static std::optional<Proxied> Parse(std::string_view text);
 };
 
-// In a request of a Super user: it is checked as a request of this user.
+// A broker refuses a request with this field. A proxy of release 0.2 signs as a Super user and
+// names its client here, so ignoring the field would give that client all rights.
 inline constexpr std::string_view kOnBehalfOfField = "onBehalfOf";
 
 // NO_PERMISSION for the sender of `request`. A proxy can tell it from that of a read-only topic.

@@ -23,8 +23,8 @@ class BrokerLink final : private remoting::RequestHandler {
         log_only_(keys.authentication_enabled && keys.log_only),
         refusals_(runtime, "filtersrv", log_only_),
         client_(runtime, this),
-        delegate_(runtime.clock(), std::bind_front(&remoting::Client::CallAsync, &client_),
-                  keys.inner_user, log_only_ ? access::Level::kOpen : level_) {}
+        delegate_(std::bind_front(&remoting::Client::CallAsync, &client_), keys.inner_user,
+                  log_only_ ? access::Level::kOpen : level_) {}
 
   // Keeps this Filter Server known to the broker under `address`, until `ctx` ends.
   void KeepRegistered(Context& ctx, const std::string& address);

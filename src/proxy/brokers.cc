@@ -46,7 +46,6 @@ void Brokers::Listener::HandleRequest(const std::shared_ptr<remoting::Connection
 Brokers::Brokers(runtime::Runtime& runtime, std::vector<std::string> name_servers,
                  uint32_t max_frame_size, const ProxyConfig& config)
     : executor_(runtime.executor()),
-      clock_(runtime.clock()),
       config_(config),
       listener_(max_frame_size),
       client_(runtime, &listener_, kBrokerClientOptions),
@@ -59,7 +58,7 @@ Brokers::Brokers(runtime::Runtime& runtime, std::vector<std::string> name_server
 }
 
 access::Delegate Brokers::DelegateOver(remoting::Client& client) const {
-  return {clock_, std::bind_front(&remoting::Client::CallAsync, &client), config_.inner_user,
+  return {std::bind_front(&remoting::Client::CallAsync, &client), config_.inner_user,
           config_.access_level()};
 }
 

@@ -98,7 +98,6 @@ class Brokers {
   void ProbeMember(const std::string& broker, const std::string& address);
 
   runtime::Executor& executor_;
-  runtime::Clock& clock_;
   const ProxyConfig& config_;
   const client::ClientOptions route_options_;
   Listener listener_;

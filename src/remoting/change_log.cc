@@ -98,21 +98,18 @@ std::string DescribeChangeBody(const wire::RemotingCommand& command) {
 struct Changer {
   explicit Changer(const wire::ExtFields& fields)
       : user(CutName(fields.Find(access::kUserField).value_or(""))),
-        on_behalf_of(fields.Find(access::kOnBehalfOfField).transform(CutName)),
         proxied(access::Proxied::Parse(fields.Find(access::kProxiedField).value_or(""))) {
     const auto proof = access::Proof::Parse(fields.Find(access::kProofField).value_or(""));
     if (proxied.has_value() && proof.has_value()) user = CutName(proof->user);
   }
 
   std::string user;
-  std::optional<std::string_view> on_behalf_of;
   std::optional<access::Proxied> proxied;
 };
 
 std::string DescribeChanger(const Request& request) {
   const Changer changer(request.command().ext_fields);
   std::string text = changer.user.empty() ? "(unsigned)" : "User:" + changer.user;
-  if (changer.on_behalf_of.has_value()) text += fmt::format(" for User:{}", *changer.on_behalf_of);
   if (changer.proxied.has_value()) {
     text += fmt::format(" at {} through a proxy", changer.proxied->source.ToString());
   }
@@ -192,7 +189,6 @@ wire::ChangeEntry ChangeEntryOf(const Request& request, const Subject& subject,
   named.erase(0, 1);
   const wire::ChangedValues* values = request.noted_values();
   return {.user = changer.user,
-          .on_behalf_of = std::string(changer.on_behalf_of.value_or("")),
           .source = changer.proxied.has_value() ? changer.proxied->source.ToString()
                                                 : request.connection()->peer().ToString(),
           .origin = fields.Find(wire::kChangeOriginField).transform(ChangeOriginOf).value_or(""),

@@ -56,7 +56,7 @@ struct ChangeEntry {
   int64_t time_ms = 0;
   std::string server;        // "broker-a 10.0.0.1:10911"
   std::string user;          // Empty: the request was not signed.
-  std::string on_behalf_of;  // The user for whom `user` has sent it.
+  std::string on_behalf_of;  // Only in stored entries of releases before 0.5.0.
   std::string source;        // The client's address, also behind a replica or a proxy.
   std::string origin;
   std::string action;   // The name of the request code.

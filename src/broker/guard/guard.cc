@@ -199,13 +199,9 @@ std::optional<Guard::Denial> Guard::Identify(const Claims& claims, HasSigned has
                    ? ClientOf(*proof, &caller.has_former_password)
                    : Authenticate(claims.user, has_signed, &caller.has_former_password);
   if (user.has_value() && !proof.has_value() && !caller.has_former_password) caller.signer = *user;
-  const std::optional<std::string_view>& other = claims.on_behalf_of;
-  // A proxy that takes this broker for one of 0.2 sends both the proof and the name.
-  if (user.has_value() && other.has_value() &&
-      !(proof.has_value() && *other == (*user)->record.name)) {
-    if (!(*user)->record.is_super) return Denial{"only a Super user may ask on behalf of another"};
-    user = FindEnabled(*other);
-    caller.has_former_password = false;
+  if (user.has_value() && claims.names_other_user) {
+    return Denial{.remark = "onBehalfOf is not supported: upgrade the proxy",
+                  .reason = RefusalReason::kBadProxy};
   }
   if (!user.has_value()) return user.error();
   caller.user = *user;
@@ -219,7 +215,7 @@ std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& reques
   return Identify(
       {.user = fields.Find(access::kUserField).value_or(""),
        .proxy = {.proxied_for = proxied_for, .client_proof = fields.Find(access::kProofField)},
-       .on_behalf_of = fields.Find(access::kOnBehalfOfField)},
+       .names_other_user = fields.Find(access::kOnBehalfOfField).has_value()},
       [&](access::SigningKey& key) { return key.HasSigned(request); }, caller);
 }
 

@@ -109,7 +109,7 @@ class Guard {
   struct Claims {
     std::string_view user;
     wire::ProxyFields proxy;
-    std::optional<std::string_view> on_behalf_of;
+    bool names_other_user = false;  // It has access::kOnBehalfOfField.
   };
   // The sender of verified requests that follow one another in a run.
   struct VerifiedSender {

@@ -1021,7 +1021,7 @@ SIM_TEST(Guard, OnlyASuperUserNamesAnotherSourceOrUser) {
   request.ext_fields.Set(access::kOnBehalfOfField, "root");
   EXPECT_EQ(b.CodeOf(kAlice, request), kRefused);
   request.ext_fields.Set(access::kOnBehalfOfField, "alice");
-  EXPECT_THAT(b.Ask(kRoot, request).remark, HasSubstr("User:alice has no permission"));
+  EXPECT_THAT(b.Ask(kRoot, request).remark, HasSubstr("onBehalfOf is not supported"));
 }
 
 // ACCESS-14.
