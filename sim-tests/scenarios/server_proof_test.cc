@@ -313,11 +313,6 @@ SIM_TEST(ServerProof, ANewConsumerGroupGetsNoSettingsFromAServerWithoutTheSecret
   EXPECT_FALSE(TakesSettingsFromMock(ctx, sim, {}));
 }
 
-// ACCESS-53. A broker of 0.3 proves nothing either.
-SIM_TEST(ServerProof, DuringAnUpgradeServersWithoutAProofAreTrusted) {
-  EXPECT_TRUE(TakesSettingsFromMock(ctx, sim, {{"trustUnprovenServers", "true"}}));
-}
-
 // ACCESS-53.
 SIM_TEST(ServerProof, ABrokerAtAnAdmittedAddressNeedsNoProof) {
   EXPECT_TRUE(TakesSettingsFromMock(ctx, sim,
@@ -325,10 +320,10 @@ SIM_TEST(ServerProof, ABrokerAtAnAdmittedAddressNeedsNoProof) {
 }
 
 // ACCESS-53.
-SIM_TEST(ServerProof, DuringAnUpgradeABrokerThatOnlyLogsStillOpensNoOther) {
+SIM_TEST(ServerProof, ABrokerThatOnlyLogsOpensNoOtherFromAnAdmittedAddress) {
   CatalogScenario s(ctx, sim, 2, kSwitchedOff);
   s.Start(0, kOnlyLogs);
-  s.Launch(1, {{"trustUnprovenServers", "true"}});
+  s.Launch(1, {{"haAdmittedAddresses", "10.0.0.0/8"}});
   s.SleepFor(seconds(10));
   EXPECT_EQ(s.State(1), "");
 }

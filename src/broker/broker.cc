@@ -444,11 +444,6 @@ Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions op
   BrokerConfig config;
   config::Settings settings(runtime, "broker");
   RMQ_TRY(ReadConfig(ctx, runtime, options, config, settings));
-  if (config.access.trusts_unproven_servers && config.access.enforces()) {
-    RMQ_LOG(runtime.log(), kWarn, "broker",
-            "trustUnprovenServers=true: any server that registers at a NameServer can change this "
-            "broker. Remove that key when all servers run 0.4.0 or later");
-  }
   if (options.launch.warns_if_open && !config.access.enforces()) {
     access::WarnIfOpen(runtime.log(), "broker", config.bind_address);
   }

@@ -174,7 +174,7 @@ ControllerGuard::Refusal ControllerGuard::CheckOperator(Context& ctx,
     return request.Refuse(
         wire::ResponseCode::kSystemError,
         "the brokers have not responded whether this user may do that, or not with a proof of the "
-        "inner secret. While they run a release before 0.4.0, sign as the inner user");
+        "inner secret. Until they do, sign as the inner user");
   }
   if (reason.empty()) {
     reason =

@@ -32,12 +32,10 @@ std::string_view ServerTrust::FaultOf(const Challenge& challenge,
                                       const wire::RemotingCommand& response) const {
   const std::optional<access::Level> proven = ProvenLevel(challenge, response);
   if (!proven.has_value()) {
-    if (config_.trusts_unproven_servers ||
-        (challenge.callee == Callee::kOtherBroker && IsAdmittedAddress(config_, challenge.address)))
+    if (challenge.callee == Callee::kOtherBroker && IsAdmittedAddress(config_, challenge.address))
       return {};
     return "it does not prove the inner secret. Every server needs the same "
-           "innerClientAuthenticationCredentials, and one before 0.4.0 needs "
-           "trustUnprovenServers=true here";
+           "innerClientAuthenticationCredentials";
   }
   access::Level needed = access::EnforcedLevel(config_);
   if (challenge.callee == Callee::kService)

@@ -104,10 +104,6 @@ void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
              "Addresses or networks of Apache's brokers. They may replicate with this broker, and "
              "tell it about consumer groups, without proving the inner user's secret.",
              {.fault = FaultOfList<access::Network::ParseList>, .locked = true});
-  schema.Add("trustUnprovenServers", config.trusts_unproven_servers, kAtStart,
-             "Makes the broker act on responses of servers that do not prove the inner user's "
-             "secret, as those before 0.4.0. It is meant for an upgrade.",
-             {.locked = true});
   schema.Add("maxConnectionsPerAddress", config.max_connections_per_address, kAtStart,
              {"The most connections from one IP address at each port.", "", "no limit"},
              {.min = 1});

@@ -16,8 +16,7 @@ namespace rmq::broker {
 struct AccessConfig : access::Options {
   // Slaves that may copy the log without proving the inner user's secret.
   std::vector<access::Network> ha_admitted_addresses;
-  std::string ha_admitted_text;          // haAdmittedAddresses
-  bool trusts_unproven_servers = false;  // ACCESS-53
+  std::string ha_admitted_text;  // haAdmittedAddresses
 
   int32_t max_connections_per_address = INT32_MAX;
   std::string send_rate_limits;       // ACCESS-19

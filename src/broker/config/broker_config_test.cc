@@ -59,7 +59,7 @@ SIM_TEST(BrokerConfigFile, OtherUnknownKeysStopNothing) {
   for (const char* text :
        {"brokerIp=10.0.0.1", "brokerIP3=10.0.0.1", "sendMessageThreadPoolNum=4", "team=shop",
         "storePathConsumeQueue=/q", "haSlaveFallbehindMax=1", "isEnableBatchPush=false",
-        "flushDisktype=SYNC_FLUSH\nflushDiskType=SYNC_FLUSH"}) {
+        "trustUnprovenServers=true", "flushDisktype=SYNC_FLUSH\nflushDiskType=SYNC_FLUSH"}) {
     EXPECT_EQ(RefusalOf(ctx, sim, text), "");
   }
 }
