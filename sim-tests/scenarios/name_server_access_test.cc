@@ -240,8 +240,8 @@ SIM_TEST(NameServerAccess, AnOpenBrokerOpensNothing) {
   EXPECT_EQ(reads_lists(), kDoneThere);
 }
 
-// Answers questions as release 0.2 does: no verdict says whether it has checked anything.
-struct BrokerOfRelease02 final : remoting::RequestHandler {
+// Responds to questions without a proof of the inner secret.
+struct BrokerWithoutProofs final : remoting::RequestHandler {
   void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
                      wire::RemotingCommand request) override {
     const auto question = wire::FromJson<access::Question>(request.body).value();
@@ -256,22 +256,22 @@ struct BrokerOfRelease02 final : remoting::RequestHandler {
 };
 
 // ACCESS-31.
-SIM_TEST(NameServerAccess, ABrokerOfRelease02CountsOnlyIfItIsClosed) {
+SIM_TEST(NameServerAccess, AVerdictCountsOnlyIfItsBrokerRefusesACallerWithoutAName) {
   GuardedNameServer s(ctx, sim);
-  BrokerOfRelease02 old;
+  BrokerWithoutProofs mock;
   const auto server =
-      remoting::Server::Listen(ctx, sim.runtime(), {sim.test_machine().ip(), 0}, old).value();
+      remoting::Server::Listen(ctx, sim.runtime(), {sim.test_machine().ip(), 0}, mock).value();
   EXPECT_EQ(s.Registers(SimulatedInnerUser(), server->local().ToString()), kDoneThere);
   EXPECT_EQ(s.CodeOverLast(kClerk, wire::RequestCode::kGetNamesrvConfig), kDoneThere);
-  old.is_open = true;
+  mock.is_open = true;
   EXPECT_EQ(s.CodeOverLast(kClerk, wire::RequestCode::kGetNamesrvConfig), kDeniedThere);
   server->Close(ctx);
 }
 
-// ACCESS-57. A broker of 0.4.0 has registered, and a server without the secret has its address.
+// ACCESS-57. A broker has registered, and a server without the secret has its address.
 SIM_TEST(NameServerAccess, AVerdictNeedsAProofIfItsBrokerHasAskedForOne) {
   GuardedNameServer s(ctx, sim);
-  BrokerOfRelease02 mock;
+  BrokerWithoutProofs mock;
   const auto server =
       remoting::Server::Listen(ctx, sim.runtime(), {sim.test_machine().ip(), 0}, mock).value();
   const std::string address = server->local().ToString();
@@ -279,7 +279,7 @@ SIM_TEST(NameServerAccess, AVerdictNeedsAProofIfItsBrokerHasAskedForOne) {
   EXPECT_EQ(s.Registers(SimulatedInnerUser(), address, asks_for_proof), kDoneThere);
   EXPECT_EQ(s.CodeOverLast(kClerk, wire::RequestCode::kGetNamesrvConfig),
             wire::ResponseCode::kSystemError);
-  // The broker is rolled back to an earlier release.
+  // A registration such as Apache's asks for no proof.
   EXPECT_EQ(s.Registers(SimulatedInnerUser(), address), kDoneThere);
   EXPECT_EQ(s.CodeOverLast(kClerk, wire::RequestCode::kGetNamesrvConfig), kDoneThere);
   // A broker that signs as the first user may not have the NameServer's inner secret.

@@ -155,7 +155,7 @@ bool NameServerGuard::NeedsBrokers(Rule rule, const remoting::Request& request) 
 
 // --- at the brokers ---
 
-// A broker of 0.4.0 asks for a proof with each registration, and earlier releases never do.
+// Our brokers ask for a proof with each registration. Apache's never do, and can't give one.
 bool NameServerGuard::SenderProvesResponses(const wire::RemotingCommand& registration) {
   return config_.access.authentication_enabled && access::AsksForProof(registration) &&
          inner_user_.HasSigned(registration);

@@ -43,7 +43,8 @@ std::expected<access::Verdict, BrokerOpinion::Kind> FetchVerdict(Context& ctx, C
 
 BrokerOpinion AskMember(Context& ctx, Client& client, const std::string& address,
                         const access::Question& question, const ProofDemand& demand) {
-  // Only an open broker allows a caller without a name. Release 0.2 shows it in no other way.
+  // Only a broker without access control allows a caller without a name. Its verdict on `question`
+  // does not show that, because it checks as much as the question's level demands.
   const auto on_stranger = FetchVerdict(
       ctx, client, address, {.even_without_master = question.even_without_master}, demand);
   if (!on_stranger.has_value()) return {.kind = on_stranger.error()};
