@@ -148,6 +148,7 @@ SIM_TEST(ClusterFile, AnExportGivesAnEmptyClusterTheSameTables) {
     desk.Add(broker);
   }
   EXPECT_THAT(desk.Export(), HasSubstr("topics: []\n\nconsumerGroups: []\n"));
+  EXPECT_THAT(before, HasSubstr("\nlimits: []\n"));
   const std::string apply = "applyCluster -c sim -f /out/all.yaml --prune users";
   EXPECT_THAT(desk.Run(apply).err, HasSubstr("name: alice is new at broker-a and needs"));
   EXPECT_THAT(desk.Run(apply + " --passwordDir /files").err, HasSubstr("no password for ops"));
@@ -229,7 +230,7 @@ SIM_TEST(ClusterFile, PruningSparesTheSystemDeadLettersAndTheCaller) {
 
   desk.Ok("applyCluster -c sim -f /files/none.yaml --prune all");
   EXPECT_EQ(desk.Ok("compareCluster -c sim -f /files/none.yaml"), "no differences\n");
-  EXPECT_THAT(desk.Export(), EndsWith(".\n - name: ops\n userType: Super\n"));
+  EXPECT_THAT(desk.Export(), EndsWith(".\n - name: ops\n userType: Super\n\nlimits: []\n"));
   EXPECT_FALSE(desk.Admits(1, {"alice", "secret-of-alice"}));
   EXPECT_EQ(desk.Run("updateOrderConf -t ledger -m get").code, 1);
   const std::string topics = desk.Ok("topicList");

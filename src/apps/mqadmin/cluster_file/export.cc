@@ -171,10 +171,7 @@ std::string ExportText(const ClusterState& cluster, const Kinds& kinds) {
   if (kinds.topics) text += SectionText("topics", TopicsText(cluster));
   if (kinds.groups) text += SectionText("consumerGroups", GroupsText(cluster));
   if (kinds.users) text += SectionText("users", UsersText(cluster));
-  // Earlier releases refuse the section, so a cluster without limits has it only on request.
-  const std::string limits = kinds.limits ? LimitEntriesText(cluster) : "";
-  const bool has_others = kinds.topics || kinds.groups || kinds.users;
-  if (!limits.empty() || (kinds.limits && !has_others)) text += SectionText("limits", limits);
+  if (kinds.limits) text += SectionText("limits", LimitEntriesText(cluster));
   return text;
 }
 
