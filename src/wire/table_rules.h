@@ -24,7 +24,7 @@ inline constexpr size_t kMostUsers = 100'000;
 inline constexpr size_t kMostAclBytes = 256 << 10;  // of one user's policies, as JSON
 
 // In the answer to AUTH_LIST_USER: the user that only the configuration changes. Apache's
-// brokers and ours up to 0.2 leave it out.
+// brokers leave it out.
 inline constexpr std::string_view kInnerUserField = "innerUser";
 
 Result<void> ValidateUser(std::string_view name);

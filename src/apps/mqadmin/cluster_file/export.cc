@@ -134,7 +134,7 @@ std::string UsersText(const ClusterState& cluster) {
   Texts users;
   for (const BrokerState& broker : cluster.brokers) {
     for (const auto& [name, user] : broker.users) {
-      if (!broker.inner_users.contains(name) && !users.contains(name)) {
+      if (broker.inner_user != name && !users.contains(name)) {
         users[name] = UserText(name, user);
       }
     }

@@ -55,22 +55,6 @@ Result<void> FetchModes(Context& ctx, Session& s, const std::string& address, Br
   return {};
 }
 
-// CLUSTER-FILE-8. Our brokers up to 0.2 do not name the inner user, but hide its password even from
-// a Super user.
-std::set<std::string> InnerUsersOf(const wire::RemotingCommand& answer, const BrokerState& state,
-                                   const std::string& caller_name) {
-  if (const auto named = answer.ext_fields.Find(wire::kInnerUserField)) {
-    return {std::string(*named)};
-  }
-  std::set<std::string> hidden;
-  const User* caller = Find(state.users, caller_name);
-  if (caller == nullptr || !caller->is_super) return hidden;
-  for (const auto& [name, user] : state.users) {
-    if (user.is_super && user.password.empty()) hidden.insert(name);
-  }
-  return hidden;
-}
-
 Result<void> FetchUsers(Context& ctx, Session& s, const std::string& address, BrokerState& state) {
   const auto list = [&](wire::RequestCode code, std::string_view what) {
     return EmptyIfUnsupported(
@@ -83,7 +67,7 @@ Result<void> FetchUsers(Context& ctx, Session& s, const std::string& address, Br
                                   .enabled = !SameIgnoringCase(user.user_status, "disable"),
                                   .password = user.password};
   }
-  state.inner_users = InnerUsersOf(user_list, state, s.options().credentials.name);
+  state.inner_user = user_list.ext_fields.Find(wire::kInnerUserField);
   RMQ_TRY(const auto acl_list, list(wire::RequestCode::kAuthListAcl, "list acls"));
   RMQ_TRY(const auto acls, wire::DecodeAclInfos(acl_list.body.text()));
   for (const wire::AclInfo& acl : acls) {

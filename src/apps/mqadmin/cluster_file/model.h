@@ -144,7 +144,7 @@ struct BrokerState {
   std::map<std::string, wire::SubscriptionGroupConfig> groups;
   std::map<std::string, ConsumeModes> modes;  // by group
   std::map<std::string, User> users;
-  std::set<std::string> inner_users;
+  std::optional<std::string> inner_user;  // CLUSTER-FILE-8. Apache's brokers name none.
   bool takes_mixed_type = true;
   LimitLists limits;
 };

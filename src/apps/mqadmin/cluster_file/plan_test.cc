@@ -232,7 +232,7 @@ TEST_F(Plans, AUserWithoutASourceKeepsItsPasswordAndTakesItToAnAddedBroker) {
 TEST_F(Plans, NeitherTheInnerUserNorTheCallerIsChangedOrDeleted) {
   DropB();
   a().users["inner"].is_super = true;
-  a().inner_users = {"inner"};
+  a().inner_user = "inner";
   EXPECT_THAT(Plan("users: []", kEverything), IsEmpty());
   EXPECT_THAT(Plan("users: [{name: inner, userType: Super}, {name: root, userType: Super}]"),
               IsEmpty());
@@ -309,7 +309,7 @@ TEST_F(Plans, AnExportHasEverySettingAndNoPassword) {
         .password = "hunter2",
         .policies = {{{true, "*"}, {{true, access::kSub, {"::1", "10.0.0.0/8"}}, {false, 1}}}}};
     broker.users["inner"].is_super = true;
-    broker.inner_users = {"inner"};
+    broker.inner_user = "inner";
   }
   const std::string text = ExportText(cluster_, kEverything);
   EXPECT_THAT(text, HasSubstr(R"(

@@ -63,7 +63,7 @@ class UserPlanner {
           present_ == nullptr || !wanted_.enabled || (present_->enabled && !is_promoted);
       changes.insert(is_first ? changes.begin() : changes.end(), *std::move(change));
     }
-    if (!broker_.inner_users.contains(name_)) return changes;
+    if (broker_.inner_user != name_) return changes;
     for (Change& change : changes) {
       change.refusal = Refusal(
           "name", fmt::format("{} is the inner user of {}: only the configuration changes it",
@@ -235,7 +235,7 @@ Result<void> PlanUsers(const ClusterFile& file, const ClusterState& cluster, con
     std::ranges::move(changes, std::back_inserter(plan));
   }
   for (const auto& [name, user] : broker.users) {
-    if (file.users->contains(name) || name == cluster.caller || broker.inner_users.contains(name)) {
+    if (file.users->contains(name) || name == cluster.caller || broker.inner_user == name) {
       continue;
     }
     plan.push_back(Surplus(
