@@ -15,11 +15,6 @@ namespace {
 
 constexpr const char* kCommand = "";  // the name of "--"
 
-std::string PresentName(std::string_view name) {
-  if (name == "record" || name == "records") return "save";
-  return std::string(name == "max-recording" ? "max-file" : name);
-}
-
 }  // namespace
 
 Result<Arguments> Arguments::Parse(int argc, char** argv) {
@@ -40,15 +35,13 @@ Result<Arguments> Arguments::Parse(int argc, char** argv) {
                               name));
     }
     const bool has_value = i + 1 < argc && !std::string_view(argv[i + 1]).starts_with("--");
-    const std::string present = PresentName(name.substr(2));
-    arguments.typed_names_[present] = name;
-    arguments.values_[present].emplace_back(has_value ? argv[++i] : "");
+    arguments.values_[std::string(name.substr(2))].emplace_back(has_value ? argv[++i] : "");
   }
   return arguments;
 }
 
 std::vector<std::string> Arguments::TakeAll(const std::string& name) {
-  const auto found = values_.extract(PresentName(name));
+  const auto found = values_.extract(name);
   return found.empty() ? std::vector<std::string>() : std::move(found.mapped());
 }
 
@@ -56,11 +49,6 @@ std::optional<std::string> Arguments::Take(const std::string& name) {
   const std::vector<std::string> all = TakeAll(name);
   if (all.empty()) return std::nullopt;
   return all.back();
-}
-
-bool Arguments::WasTypedAs(const std::string& name, std::string_view typed) const {
-  const auto found = typed_names_.find(name);
-  return found != typed_names_.end() && found->second == typed;
 }
 
 std::optional<std::string> Arguments::TakePath(const std::string& name) {
@@ -101,7 +89,7 @@ nanoseconds Arguments::TakeSeconds(const std::string& name, std::string_view oth
 }
 
 void Arguments::Refuse(const std::string& name, std::string_view value) {
-  if (wrong_.empty()) wrong_ = fmt::format("{} {}", AsTyped(name), value);
+  if (wrong_.empty()) wrong_ = fmt::format("--{} {}", name, value);
 }
 
 void Arguments::RefuseValue(const std::string& name, std::string_view value,
@@ -119,12 +107,7 @@ std::string Arguments::wrong() const {
   if (values_.empty()) return complaint_;
   const auto& [name, values] = *values_.begin();
   if (name == kFile) return fmt::format("unexpected argument {:?}", values.front());
-  return "unknown option " + AsTyped(name);
-}
-
-std::string Arguments::AsTyped(const std::string& name) const {
-  const auto typed = typed_names_.find(PresentName(name));
-  return typed == typed_names_.end() ? "--" + name : typed->second;
+  return "unknown option --" + name;
 }
 
 std::optional<nanoseconds> ParseSeconds(std::string_view text, nanoseconds most) {

@@ -13,8 +13,7 @@
 
 namespace rmq::simtest {
 
-// The options of a command line. Each is taken once, and what is left is wrong. An option that was
-// renamed is accepted by its former name, too.
+// The options of a command line. Each is taken once, and what is left is wrong.
 class Arguments {
  public:
   static constexpr const char* kFile = "FILE";
@@ -45,15 +44,10 @@ class Arguments {
   // Empty if everything was taken and right. A refused value comes first, then a word that was not
   // taken, which may be a typing error, and then a complaint.
   [[nodiscard]] std::string wrong() const;
-  // Whether the option `name` was given under this one of its names, with the dashes.
-  [[nodiscard]] bool WasTypedAs(const std::string& name, std::string_view typed) const;
 
  private:
-  [[nodiscard]] std::string AsTyped(const std::string& name) const;
-
   std::string command_;
   std::map<std::string, std::vector<std::string>> values_;
-  std::map<std::string, std::string> typed_names_;
   std::string wrong_;
   std::string complaint_;
 };

@@ -213,7 +213,7 @@ class Hunter {
     if (red_++ == 0) first_red_ = seed;
     seeds_by_cause_[cause].push_back(seed);
     if (!options_.scripts.empty()) {
-      SaveSeed(seed, fmt::format("{}/seed-{}{}", options_.scripts, seed, options_.script_ending));
+      SaveSeed(seed, fmt::format("{}/seed-{}.script", options_.scripts, seed));
     }
   }
 

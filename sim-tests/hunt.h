@@ -28,8 +28,7 @@ struct HuntOptions {
   std::optional<sim::PolicyKind> policy;  // none: each seed draws one
   bool stop_at_first = false;             // finding
   std::string scripts;                    // a directory for a script of each red seed; empty: none
-  std::string script_ending = ".script";
-  bool marks = false;  // prints how many seeds have reached each
+  bool marks = false;                     // prints how many seeds have reached each
 };
 
 // Prints the violations of each red seed, with the command that shrinks it, how far it is now and

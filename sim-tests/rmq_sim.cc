@@ -58,32 +58,14 @@ std::string TakeScriptDirectory(Arguments& arguments) {
   return directory;
 }
 
-// Programs that use the former name of --save look for files with the former ending.
-const char* ScriptEnding(const Arguments& arguments) {
-  return arguments.WasTypedAs("save", "--records") ? ".run" : ".script";
-}
-
 std::string NameOfShrunk(std::filesystem::path path) {
   const std::filesystem::path ending = path.extension();
-  if (ending == ".script" || ending == ".recording" || ending == ".run") path.replace_extension();
+  if (ending == ".script" || ending == ".recording") path.replace_extension();
   return path.string() + ".small.script";
 }
 
-// REPLAY-15. Earlier releases wrote NAME.run and NAME.run.small where this one writes scripts.
-std::optional<std::string> TakeFile(Arguments& arguments) {
-  std::optional<std::string> file = arguments.Take(Arguments::kFile);
-  std::error_code ignored;
-  if (!file.has_value() || std::filesystem::exists(*file, ignored)) return file;
-  std::filesystem::path present = *file;
-  if (present.extension() == ".run") present.replace_extension(".script");
-  if (present.extension() == ".small") present = NameOfShrunk(present.replace_extension());
-  if (!std::filesystem::exists(present, ignored)) return file;
-  fmt::print(stderr, "rmq-sim: there is no {}, so {} is read\n", *file, present.string());
-  return present.string();
-}
-
 std::string TakeRequiredFile(Arguments& arguments) {
-  const auto file = TakeFile(arguments);
+  const auto file = arguments.Take(Arguments::kFile);
   if (!file.has_value()) arguments.Complain("it needs a script, a served run or a recording");
   return file.value_or("");
 }
@@ -153,7 +135,7 @@ AddedFault TakeFault(Arguments& arguments, const std::string& broker) {
 
 int RecordingOfRun(Arguments& arguments, bool forks) {
   constexpr uint64_t kMostOdds = 1000;
-  RecordingOptions options{.path = TakeFile(arguments)};
+  RecordingOptions options{.path = arguments.Take(Arguments::kFile)};
   if (options.path.has_value() && arguments.Take("seed").has_value()) {
     arguments.Complain("it takes either a file or --seed N");
   }
@@ -193,7 +175,7 @@ int PrintTrace(Arguments& arguments, bool events) {
 
 int ShrinkFile(Arguments& arguments, Results& results) {
   ShrinkOptions options;
-  const auto given = TakeFile(arguments);
+  const auto given = arguments.Take(Arguments::kFile);
   const uint64_t seed = arguments.TakeNumber("seed", 0);
   if (given.has_value() == (seed > 0)) arguments.Complain("it takes either a file or --seed N");
   const std::string file = given.value_or(fmt::format("seed-{}.script", seed));
@@ -213,7 +195,6 @@ int HuntIn(HuntOptions options, Arguments& arguments, Results& results) {
   options.jobs = static_cast<int>(arguments.TakeNumber("jobs", 2));
   options.stop_at_first = arguments.Take("stop-at-first").has_value();
   options.scripts = TakeScriptDirectory(arguments);
-  options.script_ending = ScriptEnding(arguments);
   const std::string with = arguments.Take("with").value_or("");
   for (std::string_view rest = with; !rest.empty();) {
     const std::string_view trait = TakePart(rest, ',');
@@ -253,7 +234,6 @@ int ExploreSwarm(Arguments& arguments, Results& results) {
   options.jobs = static_cast<int>(arguments.TakeNumber("jobs", 2));
   options.stop_at_first = arguments.Take("stop-at-first").has_value();
   options.scripts = TakeScriptDirectory(arguments);
-  options.script_ending = ScriptEnding(arguments);
   if (options.scripts.empty()) arguments.Complain("it needs --save DIR");
   if (!arguments.wrong().empty()) return Refuse(arguments);
   const Explored explored = Explore(RunSwarmSeed, options);

@@ -189,7 +189,7 @@ bool Explorer::GoesOnAsCopy(uint64_t number) {
 // --- what fails ---
 
 std::string Explorer::FileOf(uint64_t failure) const {
-  return fmt::format("{}/failure-{}{}", options_.scripts, failure, options_.script_ending);
+  return fmt::format("{}/failure-{}.script", options_.scripts, failure);
 }
 
 void Explorer::Save(RunRecord record) {

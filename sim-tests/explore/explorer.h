@@ -20,7 +20,6 @@ struct ExploreOptions {
   int jobs = 2;
   bool stop_at_first = false;  // failure
   std::string scripts;         // a directory for what fails, at most 100 runs
-  std::string script_ending = ".script";
 };
 
 struct Explored {

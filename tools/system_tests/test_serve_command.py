@@ -55,7 +55,7 @@ def test_the_command_gets_the_addresses_and_gives_the_exit_code(binaries: Path,
     ("--groups 9", "--groups 9: 1 to 4"),
     ("--broker-key flushDiskTyp=SYNC_FLUSH", "flushDiskTyp: no such key"),
     ("--broker-key listenPort=1", "listenPort: the simulator sets this key"),
-    ("--record missing/file", "missing/file: No such file"),
+    ("--save missing/file", "missing/file: No such file"),
     ("--", "needs a command")])
 def test_a_wrong_flag_is_named(binaries: Path, directory: Path, arguments: str, words: str) -> None:
     done = sim(binaries, directory, "serve", *arguments.split())
@@ -125,7 +125,7 @@ def test_a_commit_kills_the_application_with_its_children_and_it_starts_again(
 
 
 # SERVE-17
-@pytest.mark.parametrize("flag, limit", [("--max-recording", "2"), ("--max-memory", "100")])
+@pytest.mark.parametrize("flag, limit", [("--max-file", "2"), ("--max-memory", "100")])
 def test_a_limit_ends_the_run_and_leaves_a_whole_recording(binaries: Path, directory: Path,
                                                            flag: str, limit: str) -> None:
     load = 'exec "$0" -n "$NAMESRV_ADDR" --warmup 0 --windows 16 --count 100000000 --seconds 100'
@@ -161,7 +161,7 @@ def test_a_recording_is_explained_and_written_for_the_console(binaries: Path,
 def test_a_crash_leaves_a_recording_with_its_ending(binaries: Path, directory: Path) -> None:
     with served_cluster(directory, binaries) as cluster:
         cluster.report()
-        done = sim(binaries, directory, "serve", "--record", cluster.recording)
+        done = sim(binaries, directory, "serve", "--save", cluster.recording)
         assert done.returncode == 2 and "another run writes it" in done.stderr
         cluster.process.send_signal(signal.SIGABRT)
         assert cluster.process.wait(TIMEOUT_SECONDS) == 1

@@ -5,8 +5,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 TIMEOUT_SECONDS = 300
 # A broker without replicas loses its disk, and with it the messages that it has acknowledged.
 FAILING = ("seed 17\nadded: happens = 1, kind = 6, broker = 0, time = 12000000000\n"
@@ -25,7 +23,7 @@ def test_a_wrong_argument_is_named_in_two_lines(binaries: Path, directory: Path)
             ("run 17", 'unexpected argument "17"'),
             ("run --seed x", "--seed x: expected a whole number"),
             ("run --log loud", "--log loud: expected one of info, debug"),
-            ("run --record", "--record needs a path"),
+            ("run --save", "--save needs a path"),
             ("hunt --with tsl", "--with tsl: no such trait"),
             ("replay", "it needs a script"),
             ("replay --log info a.script", 'unexpected argument "a.script"'),
@@ -55,15 +53,13 @@ def test_each_command_takes_the_options_of_its_help(binaries: Path, directory: P
 
 
 # REPLAY-13, REPLAY-15
-@pytest.mark.parametrize("flag, name", [("--save", "a.script"), ("--record", "a.run")])
-def test_a_saved_run_replays_to_its_hash(binaries: Path, directory: Path, flag: str,
-                                         name: str) -> None:
-    done = sim(binaries, directory, f"run --seed 2 {flag} {name} --json a.json")
+def test_a_saved_run_replays_to_its_hash(binaries: Path, directory: Path) -> None:
+    done = sim(binaries, directory, "run --seed 2 --save a.script --json a.json")
     run_hash = json.loads((directory / "a.json").read_text())["hash"]
     assert f"\nseed 2 hash {run_hash} events " in done.stdout
     assert max(map(len, done.stdout.splitlines())) <= 80
-    assert f"\nhash {run_hash}\nseed 2\n" in (directory / name).read_text()
-    assert "the same run as the recorded one" in sim(binaries, directory, "replay a.run").stdout
+    assert f"\nhash {run_hash}\nseed 2\n" in (directory / "a.script").read_text()
+    assert "the same run as the recorded one" in sim(binaries, directory, "replay a.script").stdout
 
 
 # REPLAY-13, REPLAY-15
@@ -76,12 +72,10 @@ def test_a_failure_names_its_invariant_and_is_shrunk_to_a_script(binaries: Path,
 
     assert sim(binaries, directory, "shrink lost.recording --runs 2").returncode == 0
     assert re.search(r"\nfails by [a-z-]+: ", (directory / "lost.small.script").read_text())
-    done = sim(binaries, directory, "replay lost.recording.small")
+    done = sim(binaries, directory, "replay lost.small.script")
     assert done.returncode == 1 and "(it still fails)" in done.stdout
-    assert "so lost.small.script is read" in done.stderr
 
 
-# REPLAY-15
-def test_hunt_takes_its_former_flag(binaries: Path, directory: Path) -> None:
-    done = sim(binaries, directory, "hunt --first 2 --seeds 1 --records failures")
+def test_hunt_makes_the_directory_for_its_scripts(binaries: Path, directory: Path) -> None:
+    done = sim(binaries, directory, "hunt --first 2 --seeds 1 --save failures")
     assert done.stdout.endswith("1 passed, 0 failed\n") and (directory / "failures").is_dir()
