@@ -253,7 +253,7 @@ SIM_TEST(AddedGroup, AsksABrokerThatHasLostPowerOnANewConnection) {
   EXPECT_EQ(query_for("after"), wire::ResponseCode::kQueryNotFound);
 }
 
-// A broker of the cluster without inspections, as Apache's and those of 0.2. Each group has
+// A broker of the cluster without inspections, as Apache's. Each group has
 // consumed there up to a message of the time `consumed_until`.
 class EarlierBroker final : public remoting::RequestHandler {
  public:

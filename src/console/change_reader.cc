@@ -11,7 +11,7 @@ namespace rmq::console {
 namespace {
 
 constexpr seconds kPauseBetweenChangeReads{3};
-// A server of an earlier release may log each attempt as a refusal.
+// Apache's servers lack the request, and ours log each attempt of a user without the permission.
 constexpr minutes kPauseAfterRefusedChangeRead{5};
 constexpr seconds kChangeReadTimeout{5};
 constexpr int kMostChangePagesAtOnce = 50;

@@ -12,7 +12,7 @@
 namespace rmq::console {
 namespace {
 
-// For Apache's brokers and those of 0.2, and after a refusal.
+// For Apache's brokers, and after a refusal.
 constexpr minutes kAgainForUsers{5};
 constexpr seconds kAgainAfterSilence{15};
 // The broker's survey waits meanwhile.

@@ -1,6 +1,6 @@
 // The keys of a broker that decide about durability, deletion and limits. A slave that becomes the
 // master acts on its own values, so the members of a replica group share them. Tools know the keys
-// from here, because brokers of earlier releases can't tell them. Rules:
+// from here, because Apache's brokers can't tell them. Rules:
 // spec/ha/shared-settings.md.
 #pragma once
 

@@ -14,7 +14,7 @@ namespace rmq::wire {
 
 // The inspection (inspection.h) of GET_BROKER_CLUSTER_INFO that asks for a ClusterView.
 inline constexpr std::string_view kInspectVanished = "vanished";
-// Apache's NameServers and those of 0.2 answer this code with REQUEST_CODE_NOT_SUPPORTED.
+// Apache's NameServers answer this code with REQUEST_CODE_NOT_SUPPORTED.
 inline constexpr RequestCode kForgetBrokerGroup = RequestCode::kCleanBrokerData;
 
 struct VanishedGroup {

@@ -187,8 +187,8 @@ std::string WithoutMemberRemark(const std::string& remark) {
   return before.substr(0, before.find_last_not_of("; ") + 1);
 }
 
-// MQADMIN-27. A master of an earlier release does not pass a shared setting on, and a slave of one
-// does not take it from the log.
+// MQADMIN-27. Apache's master does not pass a shared setting on, and Apache's slave does not take
+// it from the log.
 Result<void> SetBrokerConfig(Context& ctx, Session& s) {
   const std::string key = s.args.Text("k");
   const bool with_slaves = s.args.Bool("a", std::ranges::count(wire::kSharedBrokerKeys, key) > 0);

@@ -65,7 +65,7 @@ void JudgeBrokers(const wire::HaRuntimeInfo& status, HaVerdict& verdict) {
     if (trouble.empty()) continue;
     (replica.far.has_value() ? verdict.far_absences : absences).push_back(std::move(trouble));
   }
-  // Apache's broker and releases up to 0.3 do not say how many they can spare.
+  // Apache's broker does not say how many it can spare.
   std::ranges::move(
       absences,
       std::back_inserter(status.min_copies.has_value() ? verdict.absences : verdict.obstacles));

@@ -74,7 +74,7 @@ Result<std::optional<WallTime>> GroupStarts::FetchStartAt(Context& ctx, const st
     return WallTime{now - std::min(*age, now)};
   }
   if (answer.response_code() != wire::ResponseCode::kSuccess) return std::nullopt;
-  // Apache's brokers and those of 0.2 know no start. The newest consumed message stands in for it.
+  // Apache's brokers know no start. The newest consumed message stands in for it.
   RMQ_TRY(const auto progress,
           others_.Call(ctx, address,
                        wire::MakeRequest(wire::RequestCode::kGetConsumeStats,

@@ -11,7 +11,7 @@
 
 namespace rmq::client {
 
-// Apache's brokers and those of 0.2 have the state "off".
+// Apache's brokers have the state "off".
 Result<wire::CatalogStatus> FetchCatalogStatus(Context& ctx, ClientInstance& client,
                                                const std::string& broker);
 Result<wire::CatalogDifferences> ManageCatalog(Context& ctx, ClientInstance& client,

@@ -13,7 +13,7 @@
 
 namespace rmq::client {
 
-// What one NameServer knows. Apache's and those of 0.2 know of no vanished group.
+// What one NameServer knows. Apache's NameServers know of no vanished group.
 Result<wire::ClusterView> FetchClusterViewAt(Context& ctx, ClientInstance& client,
                                              const std::string& name_server);
 // What all NameServers know together, since one may have restarted. A group has vanished if one of

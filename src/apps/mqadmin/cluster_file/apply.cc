@@ -203,7 +203,7 @@ Result<void> CheckAtBrokers(Context& ctx, Session& session, const Brokers& maste
     if (client::IsAnswer(error, kInvalidParameter)) {
       return Fail(RefusalInFile(path, name, rest.front(), error));
     }
-    // Apache's brokers and ours up to 0.3 lack the request.
+    // Apache's brokers lack the request.
     if (client::IsAnswer(error, kRequestCodeNotSupported)) continue;
     if (!is_preview || !client::IsAnswer(error, kNoPermission)) {
       return Fail(ErrorCode::kUnavailable,
