@@ -430,7 +430,7 @@ SIM_TEST_OPTIONS(ReplicaComparison, OnlyAQueueThatAnOperatorHasCleanedMayBeMissi
 }
 
 // HA-35.
-SIM_TEST(ReplicatedMetadata, AMemberOfTheLastReleaseIsRefusedWithTheReason) {
+SIM_TEST(ReplicatedMetadata, AMemberThatNamesNoVersionIsRefusedWithTheReason) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
   pair.Begin();
   ha::Link old =
@@ -443,7 +443,7 @@ SIM_TEST(ReplicatedMetadata, AMemberOfTheLastReleaseIsRefusedWithTheReason) {
   ASSERT_TRUE(old.Write(ctx, AsBytes(sizes), AsBytes(question)).has_value());
   const Result<ha::Reply> reply = old.ReceiveReply(ctx);
   ASSERT_FALSE(reply.has_value());
-  EXPECT_THAT(reply.error().message(), testing::HasSubstr("replication protocol versions 1 and 2"));
+  EXPECT_THAT(reply.error().message(), testing::HasSubstr("replication protocol versions 1 and 3"));
 }
 
 // ORACLE-51: a broker that has been told to stop still grants locks.

@@ -7,11 +7,15 @@ namespace rmq::simtest {
 namespace {
 
 TEST(Versions, MembersSpeakTheNewestThatBothKnow) {
-  EXPECT_EQ(ha::AgreeOnLinkVersion(2, 0), 2);
   EXPECT_EQ(ha::AgreeOnLinkVersion(2, 3), 3);
   EXPECT_EQ(ha::AgreeOnLinkVersion(3, 9), 3);
   EXPECT_THAT(ha::AgreeOnLinkVersion(4, 9).error().message(),
               testing::HasSubstr("versions 3 and 4"));
+}
+
+TEST(Versions, AMemberThatIsTooOldIsToldTheRemedy) {
+  EXPECT_THAT(ha::AgreeOnLinkVersion(2, 0).error().message(),
+              testing::HasSubstr("versions 2 and 3 do not work together; stop all brokers"));
 }
 
 bool NextRecordHasChecksum(ReplicaScenario& three) {

@@ -159,7 +159,7 @@ Result<Reply> Link::ReceiveReply(Context& ctx) {
   RMQ_TRY(auto frame, ReadFrame(ctx, kMaxReplyBytes));
   RMQ_TRY(Reply reply, wire::FromJson<Reply>(frame.first));
   if (!reply.refusal.empty()) return Fail(ErrorCode::kRejected, std::move(reply.refusal));
-  RMQ_TRY(version_, AgreeOnLinkVersion(reply.version, reply.newest_version));
+  RMQ_TRY(AgreeOnLinkVersion(reply.version, reply.newest_version));
   reply.body = std::move(frame.second);
   return reply;
 }

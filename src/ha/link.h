@@ -11,7 +11,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,9 +26,8 @@ namespace rmq::ha {
 inline constexpr int64_t kLinkGreeting = -1;
 // Far below overflow, however many terms follow.
 inline constexpr int64_t kMaxTerm = int64_t{1} << 53;
-// HA-35: the versions of this protocol that a member speaks. Release 0.1 speaks 1, and names none.
-inline constexpr int32_t kOldestLinkVersion = 2;
-inline constexpr int32_t kLinkVersionWithHeadroom = 3;
+// HA-35: the versions of this protocol that a member speaks. A peer that names none speaks 1.
+inline constexpr int32_t kOldestLinkVersion = 3;
 inline constexpr int32_t kNewestLinkVersion = 3;
 // Returns the newest version that both sides speak. `newest` is 0 for a peer that speaks one.
 // Without a common version it fails with kRejected and advice for the operator.
@@ -197,8 +195,6 @@ struct Reply {
   std::optional<std::string> proof;  // kProof: only if the client's proof was right
   std::optional<int32_t> headroom;   // kFetch: that of a majority (DLEDGER-18)
   std::optional<bool> disk_full;  // kFetch: the sender refuses sends for lack of space (SPACE-5).
-  // kDescribe: Host::RecentDeletions
-  std::optional<std::set<std::string>> recent_deletions;
   Bytes body;
 
   template <typename V>
@@ -220,7 +216,6 @@ struct Reply {
     v.Field("newestVersion", newest_version);
     v.Field("nonce", nonce);
     v.Field("proof", proof);
-    v.Field("recentDeletions", recent_deletions);
     v.Field("refusal", refusal);
     v.Field("roster", roster);
     v.Field("sender", sender);
@@ -261,8 +256,6 @@ class Link {
   Result<void> WriteOffset(Context& ctx, int64_t offset);
 
   Endpoint peer() const { return stream_->peer(); }
-  // The agreed version. Only set on the side that connected, after the first reply.
-  int32_t version() const { return version_; }
   // The round-trip time of the greeting. Only set on the side that connected.
   nanoseconds round_trip() const { return round_trip_; }
 
@@ -274,7 +267,6 @@ class Link {
   std::unique_ptr<runtime::Stream> stream_;
   nanoseconds idle_timeout_;
   nanoseconds round_trip_{};
-  int32_t version_ = 0;
   std::optional<uint32_t> max_frame_bytes_;
   std::string read_ahead_;  // received, and not asked for yet
 };

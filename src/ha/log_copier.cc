@@ -304,7 +304,7 @@ Result<void> LogCopier::Step(Context& ctx) {
   request.log_intact = !node_.integrity.is_suspect();
   request.notes = TakeChangedNotes(ctx.Now());
   const store::SpacePlan space = node_.log.disk().Plan();
-  if (link_->version() >= kLinkVersionWithHeadroom) request.headroom = space.headroom;
+  request.headroom = space.headroom;
   if (space.is_stuck || (space.is_relieved && space.refuses())) request.disk_full = true;
   if (node_.is_stopping) request.stopping = true;
   request.from = assembler_.next();

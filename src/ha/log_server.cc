@@ -241,7 +241,6 @@ Result<void> LogServer::Describe(Reply& reply) const {
   reply.file_size = node_.log.file_size();
   reply.sender = node_.Introduce();
   reply.loss_is_recent = node_.host.LossIsRecent();
-  reply.recent_deletions = node_.host.RecentDeletions();
   return {};
 }
 

@@ -96,8 +96,6 @@ class Host {
   virtual bool LossIsRecent() const = 0;
   // Called at a replica when it has removed the queues of a deleted topic (HA-6).
   virtual void TopicDeleted(const std::string& /*topic*/) {}
-  // The deleted topics whose readers are sent to 0. Replicas of release 0.2 ask.
-  virtual std::set<std::string> RecentDeletions() const { return {}; }
   // acceptDataLoss.
   [[nodiscard]] virtual bool AcceptsLoss() const = 0;
   // For so long the log keeps its files, and a member keeps what it has saved.

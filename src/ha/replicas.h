@@ -44,10 +44,10 @@ class Replicas {
     // It has this master's last epoch. Otherwise `end` does not count towards a commit.
     bool in_epoch = true;
     bool log_intact = false;                   // DLEDGER-3
-    std::optional<int32_t> headroom;           // of its disk; release 0.2 does not say
+    std::optional<int32_t> headroom;           // of its disk; a Java slave does not say
     bool is_stopping = false;                  // HA-111
-    std::optional<bool> is_registered;         // at a NameServer; releases up to 0.3 do not say
-    std::shared_ptr<const MemberNotes> notes;  // Null at releases up to 0.4.
+    std::optional<bool> is_registered;         // at a NameServer; likewise
+    std::shared_ptr<const MemberNotes> notes;  // Null until the replica has sent them.
     Tick heard;
     TransferRate rate = {};             // maintained by Report
     CatchUpClock clock = {};            // likewise

@@ -132,7 +132,6 @@ class Replication final : private ha::Host {
     return rewinder_.HasRecordOfLossAt(offset);
   }
   void TopicDeleted(const std::string& topic) override { rewinder_.ForgetReaders(topic); }
-  std::set<std::string> RecentDeletions() const override { return rewinder_.RecentDeletions(); }
   bool AcceptsLoss() const override { return config_.accept_data_loss; }
   nanoseconds ReservedTime() const override { return hours(config_.reserved_hours()); }
   ha::SavedState StateOfSaved(const std::string& id) const override;

@@ -131,14 +131,6 @@ void Rewinder::DeletionsChanged() {
   Wake();
 }
 
-std::set<std::string> Rewinder::RecentDeletions() const {
-  std::set<std::string> recent;
-  for (const auto& [topic, deletion] : deletions_) {
-    if (clock_.Now() < deletion.until) recent.insert(topic);
-  }
-  return recent;
-}
-
 // --- in the background ---
 
 void Rewinder::Wake() {

@@ -70,8 +70,6 @@ class Rewinder final : private Rewinds::Listener {
   [[nodiscard]] bool loss_is_recent() const {
     return loss_.has_value() && clock_.Now() < loss_->until;
   }
-  // The deleted topics whose readers are still sent to 0.
-  [[nodiscard]] std::set<std::string> RecentDeletions() const;
   // A replica removes the queues of a deleted topic, which may be long after a snapshot has told it
   // of the deletion.
   void ForgetReaders(const std::string& topic) { readers_.erase(topic); }
