@@ -513,7 +513,6 @@ void ExpectAllOfFourthFormat(Context& ctx, sim::Simulation& sim, TestBroker& bro
                              const KeptStore& store) {
   TestClient client(ctx, sim);
   client.client().SignWith(access::SignerFor({"root", "root-secret"}));
-  EXPECT_EQ(RuntimeInfo(client, broker)["logFormat"], "4");
   const wire::PopLiteMessageRequestHeader pop{
       .client_id = "one", .consumer_group = "Readers", .topic = "Chats", .invisible_time = 60'000};
   EXPECT_THAT(BodiesOf(client.Ask(broker, wire::MakeRequest(RequestCode::kPopLiteMessage, pop))),

@@ -15,7 +15,6 @@ using store::StoreOptions;
 
 StoreOptions TinyStore(FlushMode mode) {
   StoreOptions options;
-  options.log_format = store::kNewestLogFormat;
   options.root = "store";
   options.commit_log_file_size = 4096;
   options.consume_queue_file_units = 16;

@@ -18,27 +18,17 @@ TEST(Versions, AMemberThatIsTooOldIsToldTheRemedy) {
               testing::HasSubstr("versions 2 and 3 do not work together; stop all brokers"));
 }
 
-bool NextRecordHasChecksum(ReplicaScenario& three) {
-  three.SleepFor(seconds(5));
-  const int leader = three.AwaitMaster(1);
-  three.SendMany(leader, "m", 1);
-  return LogOnDisk(three.group().machine(leader).disk(), 16384).Records().back().has_checksum;
+// A leader of release 0.4.0 writes no record checksums while a member names no format.
+TEST(Versions, EachMemberNamesLogFormatFour) {
+  EXPECT_THAT(wire::ToJson(ha::RosterEntry{}), testing::HasSubstr(R"("logFormat":4)"));
 }
 
-SIM_TEST(Versions, NewRecordsWaitForTheLastMemberAlsoWhileItIsDown) {
-  ReplicaScenario three(ctx, sim, {});
-  ReplicaGroup& group = three.group();
-  group.Start(2, {{"maxLogFormat", "3"}});
-  three.Begin();
-  EXPECT_FALSE(NextRecordHasChecksum(three));
-  for (const int member : {0, 1, 2}) group.Kill(member);
-  for (const int member : {0, 1}) group.Start(member);
-  EXPECT_FALSE(NextRecordHasChecksum(three));
-
-  group.Start(2);
-  EXPECT_TRUE(NextRecordHasChecksum(three));
-  group.Kill(three.AwaitMaster(2));
-  EXPECT_TRUE(NextRecordHasChecksum(three));
+SIM_TEST(Versions, MembersStartWithMaxLogFormatAndIgnoreIt) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"maxLogFormat", "3"}}});
+  const int leader = three.Begin();
+  three.SendMany(leader, "m", 1);
+  three.SleepFor(seconds(5));
+  EXPECT_TRUE(LogOnDisk(three.group().machine(leader).disk(), 16384).Records().back().has_checksum);
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ class JavaSlave {
         next_(next),
         truncation_count_(node.truncation_count),
         // A Java slave sends no name, so two slaves at one IP address count as one.
-        member_{.id = link.peer().ip.ToString(), .log_format = store::kFormatWithRecordChecksums} {}
+        member_{.id = link.peer().ip.ToString()} {}
 
   Result<void> Send(Context& ctx) {
     Throttle throttle(node_.options);

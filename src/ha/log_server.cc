@@ -212,7 +212,6 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
     }
     AddToRoster(node_.state.roster, *connection.member);
     AddToRoster(node_.state.roster, node_.OwnEntry());
-    node_.ChooseLogFormat(mode_.ExpectedReplicas());
   }
   if (request.notes.has_value()) connection.notes = std::make_shared<MemberNotes>(*request.notes);
   // In controller mode, elections and operators know a member by different names.

@@ -194,23 +194,10 @@ void Node::WentBack(std::string_view evidence) {
   election->Change([](raft::Election& own) { own.OnWentBack(); });
 }
 
-void Node::ChooseLogFormat(const Roster& expected) {
-  int32_t format = options.max_log_format;
-  for (const RosterEntry& member : expected) {
-    format = std::min(format, member.log_format);
-  }
-  if (format != log.format() && leads && !expected.empty()) {
-    RMQ_LOG(runtime.log(), kInfo, "ha",
-            "new records have log format {}, the newest that all members read", format);
-  }
-  log.SetFormat(format);
-}
-
 RosterEntry Node::OwnEntry() const {
   RosterEntry member{.id = fmt::to_string(identity.broker_id),
                      .broker_id = identity.broker_id,
                      .address = identity.place.address,
-                     .log_format = options.max_log_format,
                      .seen = {.started = state.starts.current()},
                      .site = options.zone,
                      .generation = raft::GenerationOf(state.term),

@@ -230,8 +230,6 @@ class Node {
   // Makes the log suspect, because of the `evidence` that it has gone back in time.
   void WentBack(std::string_view evidence);
 
-  // HA-38: new records get the newest format that this node and its `expected` replicas read.
-  void ChooseLogFormat(const Roster& expected);
   // This node, in its present role.
   RosterEntry OwnEntry() const;
   Sender Introduce() const;

@@ -202,10 +202,9 @@ Result<void> OperatorMode::Promote(Context& ctx) {
   RMQ_SOMETIMES("ha: a promoted slave has missed a promotion", state.term > former_term + 1);
   const auto former = std::ranges::find(state.roster, kMasterMemberId, &RosterEntry::id);
   if (former != state.roster.end()) {
-    AddToRoster(state.roster, {.id = std::string(kFormerMasterId),
-                               .address = former->address,
-                               .log_format = former->log_format,
-                               .seen = former->seen});
+    AddToRoster(
+        state.roster,
+        {.id = std::string(kFormerMasterId), .address = former->address, .seen = former->seen});
     AddToRoster(state.roster, node_.Introduce().member);
   }
   RMQ_LOG(node_.runtime.log(), kWarn, "ha", "this slave becomes the master, in term {}",

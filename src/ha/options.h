@@ -11,7 +11,6 @@
 #include "base/endpoint.h"
 #include "base/result.h"
 #include "raft/configuration.h"
-#include "store/store_options.h"
 
 namespace rmq::ha {
 
@@ -35,7 +34,6 @@ struct Options {
   std::string master_address;      // haMasterAddress; empty: ask the NameServers
   std::string recover_from;        // recoverFromSlave, which Apache's broker does not have
   std::string retired_ids;         // retiredReplicaIds, likewise: slaves that are gone for good
-  int32_t max_log_format = store::kNewestLogFormat;  // maxLogFormat, likewise
 
   // How many copies of a message a SYNC_MASTER waits for, including its own.
   int32_t in_sync_replicas = 2;

@@ -40,14 +40,12 @@ void ReplicaWatch::Run(Context& ctx) {
   for (;;) {
     while (!node_.leads || (node_.replicas.all().empty() && mode_.ExpectedReplicas().empty())) {
       seen_.clear();
-      node_.ChooseLogFormat(mode_.ExpectedReplicas());
       if (!node_.replicas.AwaitUpdate(ctx).has_value()) return;
     }
     // A silent slave falls out of sync as the log grows. No report triggers that update.
     node_.replicas.Update();
     Review(ctx.Now());
     LogDifferences(ctx.Now());
-    node_.ChooseLogFormat(mode_.ExpectedReplicas());
     for (const RosterEntry& member : mode_.ExpectedReplicas()) {
       if (node_.leads && IsAtOtherSite(node_, member)) MeasureLag(ctx, member);
     }

@@ -10,7 +10,6 @@
 #include "ha/options.h"
 #include "raft/appointment.h"
 #include "raft/sighting.h"
-#include "store/store_options.h"
 
 namespace rmq::ha {
 
@@ -19,10 +18,10 @@ using raft::kMasterMemberId;
 inline constexpr std::string_view kFormerMasterId = "former-master";
 
 struct RosterEntry {
-  std::string id;         // dLegerSelfId or brokerId; of a Java slave, its IP address
-  int64_t broker_id = 0;  // in routes, while it is a replica
-  std::string address;    // for clients; empty: not known
-  int32_t log_format = store::kOldestLogFormat;  // the newest that it reads (HA-38)
+  std::string id;          // dLegerSelfId or brokerId; of a Java slave, its IP address
+  int64_t broker_id = 0;   // in routes, while it is a replica
+  std::string address;     // for clients; empty: not known
+  int32_t log_format = 4;  // HA-38: only a leader of release 0.4.0 reads it.
   // Controller mode only: the member's random id, and asyncLearner.
   std::string store_id;
   bool is_learner = false;

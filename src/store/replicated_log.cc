@@ -82,13 +82,6 @@ CommitLogOffset ReplicatedLog::committed() const {
 DiskUse& ReplicatedLog::disk() {
   return state_.disk;
 }
-void ReplicatedLog::SetFormat(int32_t format) {
-  RMQ_ASSERT(format <= kNewestLogFormat);
-  state_.options.log_format = format;
-}
-int32_t ReplicatedLog::format() const {
-  return state_.options.log_format;
-}
 void ReplicatedLog::RequireQuorum() {
   state_.positions.RequireQuorum(begin());
   state_.disk.NoteElections();

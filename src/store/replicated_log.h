@@ -120,9 +120,6 @@ class ReplicatedLog {
   // still taken.
   void RefuseMessages(std::string reason);
   [[nodiscard]] const std::string& refusal() const;
-  // HA-38: the format of the records that are put from now on.
-  void SetFormat(int32_t format);
-  int32_t format() const;
   // Enough replicas have the log up to `until`.
   void Confirm(CommitLogOffset until);
   // HA-37: while `withdrawn` is set, a leader offers each batch before it writes it. If that write

@@ -32,6 +32,7 @@ inline StoreOptions SmallStore(FlushMode mode = FlushMode::kAsyncFlush) {
   options.hot_segment_size = 2048;
   options.hot_tail_size = 8192;
   options.max_message_size = 2000;
+  options.append_record_checksum = false;
   return options;
 }
 

@@ -43,12 +43,6 @@ struct RetentionOptions {
 inline constexpr std::string_view kAcceptDataLossHint =
     "start once with acceptDataLoss=true to go on without what is lost";
 
-// HA-38: which kinds of records a log gets. Release 0.2 reads format 3.
-inline constexpr int32_t kOldestLogFormat = 3;
-inline constexpr int32_t kFormatWithRecordChecksums = 4;
-inline constexpr int32_t kFormatWithLightQueues = 4;  // Its replicas derive them as they copy.
-inline constexpr int32_t kNewestLogFormat = 4;
-
 struct StoreOptions {
   // --- where and how large; part of the format of an existing store ---
   std::string root;                                 // storePathRootDir
@@ -74,8 +68,8 @@ struct StoreOptions {
   bool append_property_crc = false;  // enabledAppendPropCRC
   // A message enters the light queues that its INNER_MULTI_DISPATCH names (LITE-1).
   bool multi_dispatch = false;
-  // Of new records, until ReplicatedLog::SetFormat says what all members read.
-  int32_t log_format = kOldestLogFormat;
+  // MSG-11. A broker always sets it. Tests clear it to get records as Apache's broker writes them.
+  bool append_record_checksum = true;
 
   // --- limits ---
   int32_t max_message_size = 4 << 20;                // maxMessageSize; of the body

@@ -42,7 +42,6 @@ constexpr runtime::Site kLiveSettings[] = {
 };
 constexpr runtime::Site kSettingsOfStart[] = {
     "knob: maxMemoryBytes=134217728",
-    "knob: maxLogFormat=3",
     "knob: enableSplitMetadata=false",
     "knob: compressedRegister=true",
     "knob: maxMessageSize=65536",

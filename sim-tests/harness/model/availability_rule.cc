@@ -48,7 +48,6 @@ constexpr auto kLimits = std::to_array<Limit>({
     {"syncFlushTimeout", 1000, ResponseCode::kFlushDiskTimeout},
     {"slaveTimeout", 1000, ResponseCode::kFlushSlaveTimeout},
     {"haMaxGapNotInSync", 1 << 20, ResponseCode::kSlaveNotAvailable},
-    {"maxLogFormat", 4, ResponseCode::kServiceNotAvailable},
 });
 
 template <typename Code>

@@ -29,12 +29,10 @@ KeyValues Plan::BrokerKeys() const {
   KeyValues keys = producers.BrokerKeys();
   keys.insert(keys.end(), low_member_limits.begin(), low_member_limits.end());
   if (std::ranges::any_of(topics, &TopicPlan::has_light_queues)) {
-    keys.insert(keys.end(),
-                {{"enableLmq", "true"}, {"enableMultiDispatch", "true"}, {"maxLogFormat", "4"}});
+    keys.insert(keys.end(), {{"enableLmq", "true"}, {"enableMultiDispatch", "true"}});
   }
   if (std::ranges::count(topics, TopicType::kLite, &TopicPlan::type) > 0) {
-    keys.insert(keys.end(),
-                {{"minLiteTTl", "0"}, {"liteTtlCheckInterval", "5000"}, {"maxLogFormat", "4"}});
+    keys.insert(keys.end(), {{"minLiteTTl", "0"}, {"liteTtlCheckInterval", "5000"}});
   }
   return keys;
 }

@@ -339,7 +339,7 @@ end tranStateTableOffset=$queueOffset msgId=$transactionId commitOrRollback=8
 pull -> SUCCESS got=ab maxOffset=2 PGROUP=
 send TRAN_MSG=true sysFlag=8 MIN_OFFSET=0 body=d -> SUCCESS queueOffset=2
 )"},
-      {"lite subscriptions (LITE-2 to LITE-7)", kLogFormat4, R"(
+      {"lite subscriptions (LITE-2 to LITE-7)", kNothing, R"(
 topic attributes=+message.type=LITE
 group with="attributes":{"+lite.bind.topic":"$T","+lite.sub.client.quota":"2","+lite.sub.reset.offset.unsubscribe":"true"}
 send __LITE_TOPIC=a/b -> MESSAGE_ILLEGAL
@@ -374,7 +374,7 @@ group with="consumeEnable":false
 lite -> ILLEGAL_OPERATION
 lite do=COMPLETE_REMOVE
 )"},
-      {"exclusive lite topics (LITE-3, LITE-5, LITE-7, LITE-20)", kLogFormat4, R"(
+      {"exclusive lite topics (LITE-3, LITE-5, LITE-7, LITE-20)", kNothing, R"(
 topic attributes=+message.type=LITE
 group with="attributes":{"+lite.bind.topic":"$T","+lite.sub.model":"Exclusive","+lite.sub.reset.offset.exclusive":"true"}
 group consumerGroup=$H with="attributes":{"+lite.bind.topic":"$T","+lite.sub.wildcard":"true"}

@@ -28,7 +28,7 @@ namespace rmq::simtest {
 // groups, and $id is a new message id. The value `x*N` stands for N letters.
 struct RequestScript {
   // kTwoBrokers: they have good clocks, and may call each other.
-  enum class Needs : uint8_t { kNothing, kGoodClocks, kTwoBrokers, kLogFormat4 };
+  enum class Needs : uint8_t { kNothing, kGoodClocks, kTwoBrokers };
 
   std::string_view subject;
   Needs needs = Needs::kNothing;

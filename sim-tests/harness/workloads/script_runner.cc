@@ -285,7 +285,6 @@ class ScriptRunner {
 
 bool SuitsScript(Cluster& cluster, const RequestScript& script) {
   using enum RequestScript::Needs;
-  if (script.needs == kLogFormat4) return cluster.NumberOfKey("maxLogFormat", 4) >= 4;
   // A broker with access control refuses the calls of one without it.
   if (script.needs == kTwoBrokers && cluster.options().open_broker.has_value()) return false;
   return script.needs == kNothing || cluster.sim().clocks_are_good();

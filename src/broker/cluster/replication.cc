@@ -510,7 +510,6 @@ Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
 }
 
 void Replication::Describe(std::map<std::string, std::string>& facts) const {
-  if (node_.leads) facts["logFormat"] = fmt::to_string(node_.log.format());
   if (mode_ != nullptr) mode_->AddFacts(facts);
 }
 

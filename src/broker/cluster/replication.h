@@ -91,7 +91,7 @@ class Replication final : private ha::Host {
   std::string WhyWaiting() const;
   // How many replicas this broker should have as a master.
   int64_t ExpectedReplicaCount() const;
-  // For GET_BROKER_RUNTIME_INFO: the log format, and an elected group's members and term.
+  // For GET_BROKER_RUNTIME_INFO: an elected group's members and term.
   void Describe(std::map<std::string, std::string>& facts) const;
   // For the Console: the last epochs, as "term:begin term:begin", and whom it has voted for.
   void DescribeHistory(std::map<std::string, std::string>& facts) const;

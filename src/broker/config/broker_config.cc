@@ -649,11 +649,6 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
              "The host and replication port of a slave. A master with an empty store waits for "
              "that slave and copies its log before it serves.",
              {.fault = FaultOfSlave});
-  schema.Add("maxLogFormat", o.max_log_format, kAtStart,
-             "The newest record format that this broker's replica group may write. Format 3 is the "
-             "format of release 0.2. Format 4 adds a checksum of 16 bytes to each record, and "
-             "supports light queues.",
-             {.min = store::kOldestLogFormat, .max = store::kNewestLogFormat});
   schema.Add("retiredReplicaIds", o.retired_ids, kLive,
              "The ids of slaves that are permanently removed, separated by commas. The master "
              "stops reporting them as missing.");
@@ -809,6 +804,7 @@ void AddMyths(ConfigSchema& schema) {
                                       "storePathIndex", "storeCheckpoint", "abortFile"}) {
     schema.AddMyth(name, "that is always below storePathRootDir");
   }
+  schema.AddMyth("maxLogFormat", "new records always have a checksum; remove the line");
 }
 
 }  // namespace

@@ -214,11 +214,6 @@ MessageIntake::Verdict MessageIntake::CheckLightQueues(const wire::TopicConfig& 
   const std::vector<std::string> queues =
       wire::LightQueuesAskedFor(topic.topic_name, properties, config.has_light_queues());
   if (queues.empty()) return std::nullopt;
-  if (store_.log().format() < store::kFormatWithLightQueues) {
-    return Refusal(ResponseCode::kServiceNotAvailable,
-                   "light queues need log format 4 in the whole replica group, but a member has "
-                   "release 0.2 or maxLogFormat=3, or has never connected");
-  }
   if (!config.enable_lmq_quota) return std::nullopt;
   const int64_t added = std::ranges::count_if(
       queues, [&](const std::string& queue) { return !store_.MaxOffset(queue, 0).has_value(); });

@@ -31,31 +31,30 @@ constexpr int64_t kLeastParts = 8;
 // A sync begins at this part of what may be unsynced: appends go on in the rest while it runs.
 constexpr int64_t kSyncedInParts = 8;
 
-void ChooseChecksums(wire::MessageToStore& message, const StoreOptions& options,
-                     int32_t log_format) {
+void ChooseChecksums(wire::MessageToStore& message, const StoreOptions& options) {
   // A topic that can be stored has no zeros (STORE-3).
   message.append_property_crc = options.append_property_crc || NeedsSeal(message.properties);
   message.append_record_checksum =
-      log_format >= kFormatWithRecordChecksums &&
+      options.append_record_checksum &&
       wire::StoredPropertiesSize(message) + wire::kRecordChecksumSize <= wire::kMaxPropertiesSize;
 }
 
 wire::MessageToStore MessageOfBatch(const wire::MessageToStore& batch, const BatchPart& part,
-                                    const StoreOptions& options, int32_t log_format) {
+                                    const StoreOptions& options) {
   RMQ_ASSERT(part.body_at + part.body_size <= batch.body.size());
   wire::MessageToStore message = batch;
   message.body = batch.body.subspan(part.body_at, part.body_size);
   message.properties = batch.properties.substr(part.properties_at, part.properties_size);
   message.flag = part.flag;
-  ChooseChecksums(message, options, log_format);
+  ChooseChecksums(message, options);
   return message;
 }
 
 // `message` at its largest: with the widest offsets in its light queues.
 wire::MessageToStore Widened(wire::MessageToStore message, const LightProperties& light,
-                             const StoreOptions& options, int32_t log_format) {
+                             const StoreOptions& options) {
   message.properties = light.text();
-  ChooseChecksums(message, options, log_format);
+  ChooseChecksums(message, options);
   return message;
 }
 
@@ -128,15 +127,14 @@ PutStatus Appender::Measure(PutView& put, bool is_storable) const {
   const auto measure = [&](const wire::MessageToStore& message) {
     if (put.digest != nullptr) return measure_as_it_is(message);
     const LightProperties light(message.topic, message.properties, options.multi_dispatch);
-    measure_as_it_is(light.queues().empty() ? message
-                                            : Widened(message, light, options, options.log_format));
+    measure_as_it_is(light.queues().empty() ? message : Widened(message, light, options));
   };
   if (put.parts.empty()) {
-    ChooseChecksums(put.message, options, options.log_format);
+    ChooseChecksums(put.message, options);
     measure(put.message);
   }
   for (const BatchPart& part : put.parts) {
-    measure(MessageOfBatch(put.message, part, options, options.log_format));
+    measure(MessageOfBatch(put.message, part, options));
   }
   if (status != PutStatus::kPutOk) return status;
   if ((!put.is_copy && size > options.LargestPut()) ||
@@ -198,9 +196,7 @@ void Appender::Enqueue(PendingPuts pending) {
   RMQ_ASSERT(!closing_);
   waiting_count_ += pending.puts().size();
   for (const PutView& put : pending.puts()) waiting_bytes_ += put.result->size_bytes;
-  waiting_.push_back({.pending = std::move(pending),
-                      .since = state_.executor.Now(),
-                      .log_format = state_.options.log_format});
+  waiting_.push_back({.pending = std::move(pending), .since = state_.executor.Now()});
   work_.NotifyOne();
   WatchWaiting();
 }
@@ -451,8 +447,7 @@ Appender::Batch Appender::Form(const SpacePlan& plan) {
     const std::span<PutView> puts = request->pending.puts();
     room = RoomFor(puts.front(), plan);
     size_t count = 0;
-    while (count < puts.size() && fits(puts[count]))
-      Encode(puts[count++], request->log_format, batch);
+    while (count < puts.size() && fits(puts[count])) Encode(puts[count++], batch);
     if (count > 0) {
       batch.answers.push_back(
           {.pending = TakeWaiting(*request, count), .waits_for_sync = puts.front().wait_store_ok});
@@ -465,7 +460,7 @@ Appender::Batch Appender::Form(const SpacePlan& plan) {
   return batch;
 }
 
-void Appender::Encode(PutView& put, int32_t log_format, Batch& batch) {
+void Appender::Encode(PutView& put, Batch& batch) {
   PutResult& result = *put.result;
   result.offset = state_.hot.end();
   result.store_time = batch.store_time;
@@ -484,7 +479,7 @@ void Appender::Encode(PutView& put, int32_t log_format, Batch& batch) {
     if (put.digest == nullptr && queue != nullptr) {
       LightProperties light(message.topic, message.properties, state_.options.multi_dispatch);
       if (!light.queues().empty()) {
-        const wire::MessageToStore wide = Widened(message, light, state_.options, log_format);
+        const wire::MessageToStore wide = Widened(message, light, state_.options);
         if (wide.append_record_checksum) result.checksum_bytes += wire::kRecordChecksumSize;
         const int64_t saved = EncodeWithLightQueues(wide, light, queue, batch);
         result.size_bytes -= saved;
@@ -500,7 +495,7 @@ void Appender::Encode(PutView& put, int32_t log_format, Batch& batch) {
   if (several) result.batch_offsets.reserve(put.parts.size());
   for (const BatchPart& part : put.parts) {
     if (several) result.batch_offsets.push_back(state_.hot.end());
-    wire::MessageToStore message = MessageOfBatch(put.message, part, state_.options, log_format);
+    wire::MessageToStore message = MessageOfBatch(put.message, part, state_.options);
     encode(message);
   }
   // It was measured as it is encoded.

@@ -111,7 +111,6 @@ class Appender {
   struct PutRequest {
     PendingPuts pending;
     Tick since;
-    int32_t log_format = 0;
 
     [[nodiscard]] bool is_metadata() const { return pending.puts().front().is_metadata; }
   };
@@ -148,7 +147,7 @@ class Appender {
   Result<void> Append(Context& ctx, Batch batch);
   Batch NewBatch() const;
   Batch Form(const SpacePlan& plan);
-  void Encode(PutView& put, int32_t log_format, Batch& batch);
+  void Encode(PutView& put, Batch& batch);
   void EncodeOne(wire::MessageToStore& encoded, const wire::MessageDigest* digest,
                  const ConsumeQueueStore::QueueRef& queue, Batch& batch);
   int64_t EncodeWithLightQueues(wire::MessageToStore message, LightProperties& light,
