@@ -138,7 +138,6 @@ Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
 Result<void> LogCopier::Match(Context& ctx) {
   RMQ_ASSERT(!node_.leads);
   RMQ_TRY(node_.log.Settle(ctx));
-  node_.host.CopyBegins();
   const History own = node_.history();
   std::optional<CommonPrefix> common = FindCommonPrefix(own, described_.log);
   if (!common.has_value()) {

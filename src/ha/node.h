@@ -67,8 +67,6 @@ class Host {
   }
   // Two members with the same state id derive the same tables from the same log (META-8).
   virtual int64_t StateId() const = 0;
-  // A copy of another member's log begins. This may change the state id.
-  virtual void CopyBegins() {}
   // Serializes the tables and their state id, for InstallSnapshot on another member. The snapshot
   // is durable when InstallSnapshot returns.
   virtual Bytes TakeSnapshot(Context& ctx) = 0;

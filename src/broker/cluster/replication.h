@@ -110,7 +110,6 @@ class Replication final : private ha::Host {
   Result<raft::HeartbeatReply> CallController(Context& ctx, const std::string& address,
                                               const raft::Heartbeat& heartbeat) override;
   int64_t StateId() const override { return metadata_.log().state_id(); }
-  void CopyBegins() override { metadata_.MasterMayChange(); }
   Bytes TakeSnapshot(Context& ctx) override { return metadata_.TakeSnapshot(ctx); }
   Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) override {
     return metadata_.InstallSnapshot(ctx, snapshot);

@@ -138,7 +138,8 @@ void CatalogTable::EraseTopicsOf(const std::string& broker) {
 }
 
 void CatalogTable::BeginAnew(CommitLogOffset end, std::string unconfirmed_name) {
-  Clear(end);
+  ReplaceState({});
+  Rebase(end);
   if (!unconfirmed_name.empty()) unconfirmed_name_ = std::move(unconfirmed_name);
 }
 

@@ -107,7 +107,7 @@ Result<void> ConsumerOffsets::Load(Context& ctx, runtime::Log& log, runtime::Dir
   return {};
 }
 
-// META-15. What stays unlogged was committed at a slave, or comes from release 0.2.
+// META-15. What stays unlogged was committed at a slave, or comes from a file of 0.2.
 OffsetsState ConsumerOffsets::CopyState() const {
   RMQ_ASSERT(is_master_ || logged_.empty());
   RMQ_SIM_ASSERT(std::ranges::all_of(resets_, [&](const auto& reset) {

@@ -59,7 +59,6 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       recoveries_(log_),
       stored_bytes_(log_, config, store, runtime.clock()),
       owed_(offsets_, runtime.clock()) {
-  // META-17: a new table is the last of this list.
   for (StateMachine* table : std::initializer_list<StateMachine*>{
            &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_, &leases_,
            &request_modes_, &users_, &rewinds_, &catalog_, &floors_, &lite_subscriptions_,
@@ -189,7 +188,6 @@ Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
   RMQ_ASSERT(!log_.is_master());
   RMQ_SIM_ASSERT(lacking_.empty());  // META-14
   RMQ_TRY(CatchUp(ctx));
-  MasterMayChange();
   // With older progress the background services look at more of the log.
   static_cast<void>(deliveries_.Save(ctx, *directory_));
   const CommitLogOffset end = store_.MaxCommitLogOffset();
@@ -356,21 +354,20 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
     const std::string_view name = TakePart(json, ' ');
     lines[name] = json;
   }
-  // META-16: each release with snapshots has the tables up to `users`.
-  bool may_be_missing = false;
-  for (StateMachine* table : log_.tables()) {
-    const auto line = lines.find(table->name());
-    if (id == 0 || (line == lines.end() && !may_be_missing)) {
-      return Fail(ErrorCode::kCorruption, fmt::format("the snapshot lacks {}", table->name()));
-    }
-    if (line == lines.end()) {
-      table->Clear(users_.applied_offset());
-    } else {
-      RMQ_TRY(table->Restore(line->second, store_.log().written()));
-    }
-    may_be_missing = may_be_missing || table == &users_;
+  if (id == 0) return Fail(ErrorCode::kCorruption, "the snapshot has no state id");
+  // META-16.
+  for (const StateMachine* table : log_.tables()) {
+    if (lines.contains(table->name())) continue;
+    return Fail(ErrorCode::kCorruption,
+                fmt::format("the snapshot lacks the table {}. If its sender runs a release before "
+                            "0.4.0, stop all brokers of this replica group, and start them with "
+                            "one release",
+                            table->name()));
   }
-  // META-15: as the next leader, a DLedger member must log what a leader of release 0.2 has not.
+  for (StateMachine* table : log_.tables()) {
+    RMQ_TRY(table->Restore(lines.at(table->name()), store_.log().written()));
+  }
+  // META-15: a member that is elected next must log the offsets that this leader has not.
   if (!config_.ha.elects()) {
     // HA-14: without its record, nothing says how much of the log this progress rests on.
     if (offsets_.HasUnloggedOf(wire::kTransGroup)) offsets_.RemoveGroup(wire::kTransGroup);
@@ -383,13 +380,6 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
   must_save_ = false;
   if (log_.state_id() == while_saving) log_.set_state_id(id);
   return {};
-}
-
-// META-15.
-void Metadata::MasterMayChange() {
-  if (!leases_.awaits_records()) return;
-  RMQ_REACHED("broker: the records of a snapshot's leases have not come");
-  log_.ChangedOutsideLog();
 }
 
 // HA-14.

@@ -80,8 +80,6 @@ class Metadata {
   // As ha::Host describes them.
   Bytes TakeSnapshot(Context& ctx) const;
   Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot);
-  // The next records may be those of another master than the one whose snapshot this member has.
-  void MasterMayChange();
   Result<void> LogWillBeCut(Context& ctx);
 
   MetadataLog& log() { return log_; }

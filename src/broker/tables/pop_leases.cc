@@ -136,7 +136,6 @@ void PopLeases::ApplyChange(LeasesChange change, const RecordInfo& record) {
   if (record.own) return;
   // A master has applied all records of its predecessors.
   RMQ_SIM_ASSERT(!committed_.has_value());
-  awaited_count_ -= std::min<int64_t>(awaited_count_, std::ssize(*change.changes));
   SetClock(change.clock.value_or(now()));
   for (const QueueChange& one : *change.changes) Change(live_, one);
 }
@@ -207,8 +206,7 @@ LeasesState PopLeases::CopyState() const {
                  ArePendingCountsRight(committed_->all, committed_->pending_count));
   RMQ_SIM_ASSERT(!committed_.has_value() || !backlog_.empty() ||
                  committed_->pending_count == live_.pending_count);
-  LeasesState state{
-      .clock = now(), .last_pop_time = last_pop_time_, .unlogged_count = awaited_count_};
+  LeasesState state{.clock = now(), .last_pop_time = last_pop_time_};
   // META-15.
   for (const auto& [key, queues] : committed_.has_value() ? committed_->all : live_.all) {
     for (const auto& [id, queue] : queues.by_id) {
@@ -227,7 +225,6 @@ LeasesState PopLeases::CopyState() const {
 void PopLeases::ReplaceState(LeasesState state) {
   RMQ_ASSERT(!committed_.has_value());
   live_ = {};
-  awaited_count_ = std::clamp<int64_t>(state.unlogged_count, 0, INT32_MAX);
   latest_due_ = 0;
   last_pop_time_ = std::clamp<int64_t>(state.last_pop_time, 0, int64_t{1} << 60);
   SetClock(state.clock);
@@ -270,7 +267,6 @@ void PopLeases::BecomeMaster(int64_t /*term*/) {
   RMQ_ASSERT(!committed_.has_value());
   RMQ_ASSERT(!in_record_.has_value());
   committed_ = live_;
-  awaited_count_ = 0;
   failure_.reset();
   for (const auto& [key, queues] : live_.all) {
     for (const auto& [id, queue] : queues.by_id) CommitFloor(key, id);

@@ -89,15 +89,12 @@ struct LeasesState {
   int64_t clock = 0;
   int64_t last_pop_time = 0;
   std::vector<QueueChange> queues;
-  // Of the changes in it whose records are still to come. Only a master of release 0.2 has such.
-  int64_t unlogged_count = 0;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("clock", clock);
     v.Field("lastPopTime", last_pop_time);
     v.Field("queues", queues);
-    v.Field("unloggedCount", unlogged_count);
   }
 };
 
@@ -147,8 +144,6 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   // The number of the last change that was submitted.
   [[nodiscard]] uint64_t last_number() const { return last_number_; }
   [[nodiscard]] bool has_backlog() const { return !backlog_.empty(); }
-  // Whether a snapshot of release 0.2 has brought changes whose records have not followed.
-  [[nodiscard]] bool awaits_records() const { return awaited_count_ > 0; }
   // How many leases fit into one change.
   [[nodiscard]] size_t max_lease_count() const;
   // POP-15: an operator has committed an offset.
@@ -207,7 +202,6 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
 
   std::deque<QueueChange> backlog_;
   uint64_t last_number_ = 0;
-  int64_t awaited_count_ = 0;
   std::optional<size_t> in_record_;  // so many of the backlog's first are being written
   std::string record_text_;          // of that record
   std::optional<Error> failure_;     // of the last record

@@ -13,7 +13,6 @@ namespace rmq::broker {
 namespace {
 
 using testing::HasSubstr;
-using testing::IsEmpty;
 using testing::Not;
 
 constexpr std::string_view kRewindsFile = "/store/config/rewinds.json";
@@ -149,8 +148,8 @@ SIM_TEST(Rewinds, AreTakenFromTheFileOfAnEarlierReleaseOnce) {
   EXPECT_EQ(RewoundTo(client, broker, 1, "U"), 0);
 }
 
-// META-16, META-17.
-SIM_TEST(Rewinds, AreEmptyAfterTheSnapshotOfAnEarlierRelease) {
+// META-16.
+SIM_TEST(Rewinds, StayWhenASnapshotLacksATable) {
   BrokerConfig config;
   config.store_root = "store";
   const auto store =
@@ -164,22 +163,15 @@ SIM_TEST(Rewinds, AreEmptyAfterTheSnapshotOfAnEarlierRelease) {
   master.rewinds().Adopt(QueueEnds{{"T", {{0, 2}}}}, {{"U", 10}});
   const std::string snapshot(master.TakeSnapshot(ctx).text());
 
-  // Release 0.2 reads the first nine tables, in this order.
-  EXPECT_THAT(snapshot, testing::ContainsRegex(
-                            "^[0-9]+\ntopics [^\n]*\nsubscriptionGroup [^\n]*\nconsumerOffset "
-                            "[^\n]*\nqueueLocks [^\n]*\nsubscriptions [^\n]*\ndeliveryProgress "
-                            "[^\n]*\npopLeases [^\n]*\nmessageRequestMode [^\n]*\nusers "));
   slave.InstallSnapshot(ctx, snapshot + "ofALaterRelease {}\n").value();
   EXPECT_EQ(slave.rewinds().state().ends, master.rewinds().state().ends);
-
-  slave.InstallSnapshot(ctx, snapshot.substr(0, snapshot.find("\nrewinds ") + 1)).value();
-  EXPECT_EQ(slave.rewinds().state().ends, std::nullopt);
-  EXPECT_THAT(slave.rewinds().state().deleted, IsEmpty());
-  EXPECT_EQ(slave.rewinds().applied_offset(), CommitLogOffset{500});
   EXPECT_EQ(slave.log().state_id(), master.log().state_id());
 
-  EXPECT_FALSE(
-      slave.InstallSnapshot(ctx, snapshot.substr(0, snapshot.find("\nusers ") + 1)).has_value());
+  const Result<void> partial =
+      slave.InstallSnapshot(ctx, snapshot.substr(0, snapshot.find("\nrewinds ") + 1));
+  ASSERT_FALSE(partial.has_value());
+  EXPECT_THAT(partial.error().message(), HasSubstr("stop all brokers of this replica group"));
+  EXPECT_EQ(slave.rewinds().state().ends, master.rewinds().state().ends);
   store->Close(ctx).value();
 }
 

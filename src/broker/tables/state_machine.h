@@ -95,8 +95,6 @@ class StateMachine {
   [[nodiscard]] virtual Snapshot TakeSnapshot() const = 0;
   // Replaces the table. Without an applied offset in `json` it counts as that of `log_end`.
   Result<void> Restore(std::string_view json, CommitLogOffset log_end);
-  // Empties the table, which then counts as the result of the log up to `end`.
-  virtual void Clear(CommitLogOffset end) = 0;
 
   // Reads the file. One without an applied offset counts as that of `log_end`.
   virtual Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
@@ -157,10 +155,6 @@ class Table : public StateMachine {
   [[nodiscard]] Snapshot TakeSnapshot() const final {
     return [file = File{.applied_offset = applied_offset().value, .state = CopyState()}](
                wire::JsonStyle style) { return wire::ToJson(file, style); };
-  }
-  void Clear(CommitLogOffset end) final {
-    ReplaceState(State{});
-    Rebase(end);
   }
 
  protected:

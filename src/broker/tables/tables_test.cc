@@ -174,7 +174,7 @@ SIM_TEST(PopLeases, OfAMasterAreInItsSnapshotOnlyAsTheirRecordsHaveThem) {
   store->Close(ctx).value();
 }
 
-// META-15. A table that is no master's gives the snapshot that a leader of release 0.2 does.
+// META-15. A table that is no master's keeps its commits unlogged, as a slave's does.
 SIM_TEST(ConsumerOffsets, AreUnloggedInASnapshotUntilTheirRecordIsApplied) {
   TestTables leader(ctx, sim);
   TestTables follower(ctx, sim);
