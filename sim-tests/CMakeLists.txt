@@ -12,6 +12,7 @@ add_library(rmq_harness STATIC
   harness/cluster/broker_group.cc harness/cluster/broker_view.cc harness/cluster/cluster.cc
   harness/cluster/cluster_disks.cc harness/cluster/controller_fleet.cc harness/cluster/dialect.cc
   harness/cluster/filter_fleet.cc harness/cluster/fleet.cc harness/cluster/group_shape.cc
+  harness/cluster/primary_on_disk.cc
   harness/cluster/knobs.cc harness/cluster/log_on_disk.cc harness/cluster/old_store.cc
   harness/cluster/replica_group.cc harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc
   harness/cluster/sites.cc harness/cluster/users.cc

@@ -5,6 +5,7 @@
 #include "harness/checkers/causes.h"
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "sim/sim_test.h"
 #include "store/files/file_name.h"
 #include "wire/checksum.h"
@@ -55,8 +56,7 @@ class ThreeMembers {
         .epochs = {{.term = epoch_term, .number = 1, .id = epoch_term, .configuration = members}},
         .term = term,
         .voted_for = voted_for};
-    cluster_.broker_machine(member).disk().WriteFile("store/config/replica.json",
-                                                     wire::ToJson(state));
+    WritePrimaryFile(cluster_.broker_machine(member), {.replica = wire::ToJson(state)});
   }
 
   // Over a connection of its own, one byte at a time.

@@ -1,4 +1,5 @@
 // One bad disk in a group does not overrule the good ones.
+#include "harness/cluster/primary_on_disk.h"
 #include "scenarios/replica_scenario.h"
 
 namespace rmq::simtest {
@@ -167,7 +168,7 @@ SIM_TEST_SEEDS(BadDisk, AMemberWithoutAGoodTableLeadsOnlyWithThatOfTheOthers, 3)
     three.group().Start(0);
     three.SleepFor(seconds(30));
     ASSERT_TRUE(three.group().Runs(0));
-    EXPECT_FALSE(three.group().NoteOf(0).log_intact);
+    EXPECT_FALSE(NotesIntactLog(three.group().machine(0)));
     EXPECT_THAT(three.group().Status(ctx, three.client(), 0).value().waiting.value_or(""),
                 HasSubstr("topics.json"));
     three.group().Kill(0);
@@ -204,12 +205,12 @@ SIM_TEST(BadDisk, AMemberWithoutAGoodCopyOfItsVoteGetsTheEpochsFromItsLeader) {
   const int leader = three.Begin();
   const int member = (leader + 1) % 3;
   three.SendMany(leader, "m", 5);
-  StopAndSpoil(three, member, {"primary", "replica.json"});
+  StopAndSpoil(three, member, {"primary"});
   three.group().Start(member);
   three.SendMany(leader, "later", 5);
   three.SleepFor(seconds(10));
   EXPECT_TRUE(three.AwaitEqualLogs(leader, member));
-  EXPECT_TRUE(three.group().NoteOf(member).log_intact);
+  EXPECT_TRUE(NotesIntactLog(three.group().machine(member)));
   EXPECT_TRUE(three.group().NoteOf(member).epochs == three.group().NoteOf(leader).epochs);
 }
 

@@ -3,6 +3,7 @@
 #include "broker/broker.h"
 #include "controller/controller.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "harness/retry.h"
 #include "namesrv/name_server.h"
 #include "scenarios/replica_scenario.h"
@@ -329,7 +330,7 @@ SIM_TEST(ControllerMode, TheStoresOfApachesControllerModeOpenInPlace) {
   LeaveASlaveBehind(pair);
   for (int member = 0; member < 2; ++member) {
     sim::Disk& disk = pair.group().machine(member).disk();
-    ASSERT_TRUE(disk.RemoveFile("store/config/replica.json").has_value());
+    ResetReplicaOn(pair.group().machine(member));
     disk.WriteFile("store/epochFileCheckpoint", "1\n1725254278\n1-0\n");
     disk.WriteFile("store/brokerIdentity", fmt::format("sim#broker-a#{}", 2 - member));
   }

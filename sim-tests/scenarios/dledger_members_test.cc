@@ -1,5 +1,6 @@
 // The members of a DLedger group change while it serves, and nothing acknowledged is lost.
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"
 #include "sim/disk.h"
@@ -197,7 +198,7 @@ SIM_TEST(DLedgerMembers, TheLastOfThreeFoundsANewGroupWithoutItsNote) {
   for (int i = 0; i < 3; ++i) {
     if (i != last) three.group().LoseDisk(i);
   }
-  three.group().machine(last).disk().RemoveFile("store/config/replica.json").value();
+  ResetReplicaOn(three.group().machine(last));
   three.group().StartAll();
   ASSERT_EQ(three.AwaitMaster(2), last);
   EXPECT_EQ(three.Read(last), acked);

@@ -60,15 +60,15 @@ SIM_TEST(GroupIdentity, AStartMakesTheEpochsDurableThatItFinds) {
   sim::Machine& slave = s.group().machine(1);
   sim.Start(slave, "rename", [](Context& own, runtime::Runtime& runtime) {
     const auto config = runtime.files().OpenDirectory(own, "/store/config", false).value();
-    config->Rename(own, "replica.json", *config, "new").value();
+    config->Rename(own, "primary", *config, "new").value();
     config->Sync(own).value();
-    config->Rename(own, "new", *config, "replica.json").value();
+    config->Rename(own, "new", *config, "primary").value();
   });
   s.SleepFor(milliseconds(100));
-  ASSERT_THAT(ReadReplicaFile(slave, LogOnDisk::Layer::kDurable).epochs, IsEmpty());
+  ASSERT_THAT(ReadReplicaFile(slave).epochs, IsEmpty());
   s.group().Start(1);
   s.SleepFor(milliseconds(500));
-  EXPECT_FALSE(ReadReplicaFile(slave, LogOnDisk::Layer::kDurable).epochs.empty());
+  EXPECT_FALSE(ReadReplicaFile(slave).epochs.empty());
 }
 
 // HA-61, HA-63.

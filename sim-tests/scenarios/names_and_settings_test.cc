@@ -1,6 +1,7 @@
 // Mistakes with names, files and settings cost no message, and none passes in silence. Rules:
 // spec/store/names.md, spec/ha/shared-settings.md, CATALOG-17, META-18, NS-40, CONTROLLER-50.
 #include "client/admin/admin_cluster.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "scenarios/catalog_scenario.h"
 #include "scenarios/replica_scenario.h"
 
@@ -137,7 +138,7 @@ MISTAKE_TEST(StoreName, OfARunningBrokerIsRefused) {
 }
 
 // NAME-1, NAME-3.
-MISTAKE_TEST(StoreName, OfAReplicaGroupChangesOnlyWithoutItsReplicaFiles) {
+MISTAKE_TEST(StoreName, OfAReplicaGroupChangesOnlyAfterAReset) {
   ReplicaScenario pair(ctx, sim, SyncPair());
   pair.Begin();
   const std::vector<std::string> sent = pair.SendMany(0, "paid", 3);
@@ -146,8 +147,8 @@ MISTAKE_TEST(StoreName, OfAReplicaGroupChangesOnlyWithoutItsReplicaFiles) {
     pair.group().Kill(i);
     EXPECT_THAT(RefusalOfStart(ctx, sim, pair.group().machine(i), renamed),
                 AllOf(HasSubstr("brokerName=broker-b"), HasSubstr("belongs to broker-a"),
-                      HasSubstr("delete config/replica.json")));
-    pair.group().machine(i).disk().RemoveFile("store/config/replica.json").value();
+                      HasSubstr("storectl reset-replica")));
+    ResetReplicaOn(pair.group().machine(i));
   }
   pair.group().Start(0, renamed);
   pair.SleepFor(seconds(5));

@@ -3,6 +3,7 @@
 // mode.
 #include "broker/broker.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/two_sites.h"
 
@@ -355,7 +356,7 @@ SIM_TEST(DLedgerSites, AStoreThatIsResetAfterATakeoverLeadsNewMembers) {
   const std::vector<std::string> sent = s.SendMany(master, "m", 2);
   s.SleepFor(seconds(10));
   s.Kill("west");
-  s.group().machine(master).disk().RemoveFile("store/config/replica.json").value();
+  ResetReplicaOn(s.group().machine(master));
   s.group().Start(master, {{"dLegerPeers", s.group().Peers({master})}});
   ASSERT_EQ(s.AwaitMaster(), master);
   EXPECT_EQ(s.Read(master), sent);

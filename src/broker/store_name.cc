@@ -104,7 +104,7 @@ Result<std::string> ObstacleToRename(Context& ctx, BrokerCore& core, remoting::C
   RMQ_TRY(const ha::FoundReplicaState replica, ha::ReadReplicaState(ctx, core.last_run.primary()));
   if (!replica.state.epochs.empty()) {
     return "it has the history of that replica group. To rename the replica group on purpose, stop "
-           "all its members, and delete config/replica.json in the store of each";
+           "all its members, and run `storectl reset-replica` on the store of each";
   }
   if (!is_former_name && core.metadata.catalog().IsMember(config.broker_name)) {
     return fmt::format("{} is another member of its catalog", config.broker_name);
@@ -170,7 +170,7 @@ Result<void> CheckStoreName(Context& ctx, BrokerCore& core, remoting::Client& cl
 }
 
 bool IsOfReplicaGroup(const BrokerConfig& config, const store::PrimaryState& primary) {
-  const Result<ha::ReplicaState> state = ha::ChooseReplicaState(primary.replica, "");
+  const Result<ha::ReplicaState> state = ha::ParseReplicaState(primary.replica);
   return config.is_replica() || (state.has_value() && !state->epochs.empty());
 }
 

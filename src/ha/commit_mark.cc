@@ -10,8 +10,6 @@
 namespace rmq::ha {
 namespace {
 
-constexpr std::string_view kCommitMarkFile = "committed";
-
 // 8 bytes epoch id | 8 bytes offset | 4 bytes CRC-32 of these
 std::string EncodeCommitMark(int64_t epoch_id, int64_t end) {
   std::string bytes;

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -14,6 +15,8 @@
 #include "runtime/file_system.h"
 
 namespace rmq::ha {
+
+inline constexpr std::string_view kCommitMarkFile = "committed";
 
 class CommitMark {
  public:

@@ -54,20 +54,20 @@ Result<void> Node::Load(Context& ctx, store::PrimaryFile& primary, bool starts_a
   if (starts_as_replica && !read.has_value() && read.error().code() == ErrorCode::kCorruption) {
     RMQ_LOG_EVENT(runtime.log(), kWarn, "ha", "store.file-lost",
                   "{}; going on without: the leader has the epochs", read.error().message());
-    read = FoundReplicaState{.integrity = raft::LogIntegrity::Suspected(), .has_file = true};
+    read = FoundReplicaState{.integrity = raft::LogIntegrity::Suspected(), .is_stored = true};
   }
   RMQ_TRY(FoundReplicaState found, std::move(read));
   state = std::move(found.state);
   integrity = found.integrity;
   saved_integrity_ = primary.state().integrity;
-  has_replica_file_ = found.has_file;
+  is_state_stored_ = found.is_stored;
   // The stamp of this start reaches the disk before another member sees it.
-  files_agree_ = !found.has_file;
+  must_write_ = found.is_stored;
   state.starts.Begin(runtime.clock().WallNow().ms);
   commit_mark.Load(ctx, primary.directory());
   RMQ_TRY(saved.Load(ctx, primary.store_root()));
   if (state.place != identity.place) MoveTo(identity.place, state);
-  // Place and stamp are no reason to make the file at a broker that has never had a replica.
+  // Place and stamp are no reason to store a state at a broker that has never had a replica.
   saved_ = state;
   // Epochs begin after the end of the log if a truncation was interrupted or the end was lost.
   std::erase_if(state.epochs,
@@ -79,12 +79,12 @@ Result<void> Node::Save(Context& ctx) {
   RMQ_ASSERT(primary_ != nullptr);
   RMQ_TRY(const auto saving, saving_.Lock(ctx));
   log.SetMendingTime(state.epochs.empty() ? seconds(0) : kRepairWait);
-  if (state == saved_ && files_agree_) {
+  if (state == saved_ && !must_write_) {
     if (integrity == saved_integrity_) return {};
-    if (!has_replica_file_) return SaveIntegrityAlone(ctx);
+    if (!is_state_stored_) return SaveIntegrityAlone(ctx);
   }
   const raft::LogIntegrity integrity_now = integrity;
-  has_replica_file_ = true;
+  is_state_stored_ = true;
   ReplicaState now = state;
   RMQ_SIM_ASSERT(now.term >= saved_.term);
   // HA-11: the log in front of an epoch is durable before the epoch is.
@@ -92,11 +92,11 @@ Result<void> Node::Save(Context& ctx) {
                  now.epochs.back().begin <= store.Stats().flushed_offset.value);
   const bool is_new = now != saved_;
   saved_ = {.term = -1};  // Forces the next Save to write: a failed one may have replaced the file.
-  const Result<bool> copied = WriteReplicaState(ctx, *primary_, now, integrity_now);
+  const Result<void> written = WriteReplicaState(ctx, *primary_, now, integrity_now);
   // The store of an earlier release starts on a disk that has no room for a primary file.
-  if (!copied.has_value() && (is_new || copied.error().code() != ErrorCode::kNoSpace))
-    return Fail(copied.error());
-  files_agree_ = copied.value_or(false);
+  if (!written.has_value() && (is_new || written.error().code() != ErrorCode::kNoSpace))
+    return Fail(written.error());
+  must_write_ = !written.has_value();
   saved_ = std::move(now);
   saved_integrity_ = integrity_now;
   written_.NotifyAll();

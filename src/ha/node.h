@@ -147,9 +147,6 @@ struct ReplicaState {
   raft::Starts starts;
   // The log has DLedger's configuration, and the member has run in another mode since (ROLE-11).
   bool has_left_dledger = false;
-  // Only in the file: earlier releases read these two parts of the log's integrity there.
-  bool log_intact = false;
-  std::optional<int64_t> suspect_until;
 
   bool operator==(const ReplicaState&) const = default;
 
@@ -163,7 +160,6 @@ struct ReplicaState {
     v.Field("knowsTerm", knows_term);
     v.Field("leftDLedger", has_left_dledger);
     v.Field("members", members);
-    v.Field("owedUntil", suspect_until);
     v.Field("place", place);
     v.Field("roster", roster);
     v.Field("shownVoters", leader_voters);
@@ -171,7 +167,6 @@ struct ReplicaState {
     v.Field("storeId", store_id);
     v.Field("term", term);
     v.Field("votedFor", voted_for);
-    v.Field("whole", log_intact);
   }
 };
 
@@ -313,9 +308,9 @@ class Node {
   store::PrimaryFile* primary_ = nullptr;
   ReplicaState saved_;
   std::optional<raft::LogIntegrity> saved_integrity_;
-  bool has_replica_file_ = false;
+  bool is_state_stored_ = false;
   runtime::Condition written_;
-  bool files_agree_ = true;  // the primary file and replica.json
+  bool must_write_ = false;  // The disk may lack a part of `saved_`.
   runtime::Mutex saving_;
   std::string last_warning_;
   std::map<std::string, Tick> full_disks_;     // by member: when it last said so

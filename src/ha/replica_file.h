@@ -1,5 +1,5 @@
-// A member's ReplicaState lies in the primary file. config/replica.json is a copy of it: operators
-// read it, deleting it resets the member, and earlier releases know no other file.
+// A member's ReplicaState lies in the primary file. The store of a release up to 0.4.0 also has
+// config/replica.json, which the first start takes over and removes.
 //
 // One call at a time. Rules: HA-11 and HA-19 in spec/ha/log.md.
 #pragma once
@@ -11,20 +11,19 @@
 
 namespace rmq::ha {
 
-// The state of a member that has a replica.json with the bytes `copy`. `in_primary` may be empty.
-// kCorruption: neither has the state.
-Result<ReplicaState> ChooseReplicaState(std::string_view in_primary, std::string_view copy);
+// Parses PrimaryState::replica or a replica.json. kCorruption: `text` is empty or no such state.
+Result<ReplicaState> ParseReplicaState(std::string_view text);
 
 struct FoundReplicaState {
   ReplicaState state;
   raft::LogIntegrity integrity;
-  bool has_file = false;
+  bool is_stored = false;  // False: the broker has never had a replica, or was reset.
 };
-// The state is blank without replica.json. Fails as ChooseReplicaState does, or with the disk.
+// kCorruption: the member has had a state, and no copy of it is good. Also fails with the disk.
 Result<FoundReplicaState> ReadReplicaState(Context& ctx, store::PrimaryFile& primary);
 
-// Durable when it returns. False: the disk is full, and replica.json is empty.
-Result<bool> WriteReplicaState(Context& ctx, store::PrimaryFile& primary, ReplicaState state,
+// Durable when it returns. Fails as PrimaryFile::Update does.
+Result<void> WriteReplicaState(Context& ctx, store::PrimaryFile& primary, const ReplicaState& state,
                                const raft::LogIntegrity& integrity);
 
 }  // namespace rmq::ha

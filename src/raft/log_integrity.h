@@ -59,7 +59,7 @@ class LogIntegrity {
 
   auto operator<=>(const LogIntegrity&) const = default;
 
-  // Earlier releases read and write the first and the last of these names.
+  // The stores of earlier releases have the first and the last of these names.
   template <typename V>
   void Fields(V& v) {
     v.Field("lossIsAccepted", is_suspect_);

@@ -7,6 +7,7 @@ rmq_library(NAME store
     files/open_files.cc
     files/page_checksums.cc
     files/primary_file.cc
+    files/replica_reset.cc
     files/state_file.cc
     first_behind.cc
     floor_keeper.cc

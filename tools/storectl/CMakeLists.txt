@@ -16,11 +16,13 @@ rmq_library(NAME store_import
     import/source_store.cc
     import/target_log.cc
     import/waiting_timers.cc
+    reset_command.cc
   DEPS rmq::real rmq::store)
 target_include_directories(rmq_store_import PUBLIC ${PROJECT_SOURCE_DIR}/tools)
 
 rmq_program(NAME storectl SRCS storectl.cc DEPS rmq::store_image rmq::store_import)
 rmq_test(NAME storectl_test SRCS command_test.cc store_image_test.cc DEPS rmq::store_image)
 rmq_test(NAME storectl_import_test
-  SRCS import/import_test.cc import/imported_store_test.cc ${PROJECT_SOURCE_DIR}/src/broker/broker_for_test.cc
+  SRCS import/import_test.cc import/imported_store_test.cc reset_command_test.cc
+    ${PROJECT_SOURCE_DIR}/src/broker/broker_for_test.cc
   DEPS rmq::store_import rmq::broker rmq::metrics_for_test rmq::sim)

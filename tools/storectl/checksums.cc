@@ -73,7 +73,7 @@ class ChecksumComparison {
     }
   }
 
-  // HA-11. A file of an earlier release has none.
+  // HA-19. Only releases up to 0.4.0 wrote this file, and those before 0.3 without a checksum.
   void CompareReplicaFile() {
     const std::string_view text = Contents("config/replica.json").value_or("");
     if (!text.contains("\"checksum\":") && !text.contains("rmq-crc-")) return;

@@ -26,6 +26,11 @@ constexpr std::string_view kHelp =
     "    converts the store of a stopped Apache DLedger broker into a new store. --dledger-log\n"
     "    takes its storePathDLedgerCommitLog, and --commit-log its storePathCommitLog.\n"
     "    --dry-run checks the source and writes nothing\n"
+    "storectl reset-replica DIR\n"
+    "    removes a replica's term, vote, epochs and identity, and keeps its messages\n"
+    "storectl reset-identity DIR\n"
+    "    gives a copied store an identity of its own in controller mode, and keeps its epochs\n"
+    "    Use these two only where docs/replication.md or an error message says so\n"
     "storectl --version\n"
     "Stop the broker first: the store must not change while storectl reads it.\n"
     "Exit codes: 0 no problems found, 1 problems found, 2 wrong usage.\n";

@@ -1,4 +1,5 @@
-// storectl: looks into the files of a store, and imports a store of Apache's DLedger.
+// storectl: looks into the files of a store, resets a replica, and imports a store of Apache's
+// DLedger.
 
 #include <algorithm>
 #include <cstdio>
@@ -7,6 +8,7 @@
 
 #include "storectl/command.h"
 #include "storectl/import/import_command.h"
+#include "storectl/reset_command.h"
 
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
@@ -16,7 +18,10 @@ int main(int argc, char** argv) {
   }
   std::string out;
   std::string err;
-  const int code = rmq::storectl::RunCommand(arguments, out, err);
+  const bool resets =
+      !arguments.empty() && rmq::storectl::IsResetCommand(arguments.front()) && !asks_for_help;
+  const int code = resets ? rmq::storectl::RunResetCommand(arguments, out, err)
+                          : rmq::storectl::RunCommand(arguments, out, err);
   std::fwrite(out.data(), 1, out.size(), stdout);
   std::fwrite(err.data(), 1, err.size(), stderr);
   return code;

@@ -58,6 +58,11 @@ def restore(server: Server) -> None:
     backup_of(server).rename(server.store)
 
 
+def reset_replica(group: Group, member: Member) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([group.binaries / "storectl", "reset-replica", member.store],
+                          capture_output=True, text=True, timeout=60, check=False)
+
+
 def ha_status(group: Group) -> subprocess.CompletedProcess[str]:
     return run_mqadmin(group, f"haStatus {CLUSTER}", {})
 
@@ -275,6 +280,7 @@ def test_only_a_backup_is_left(group: Group, mode: str) -> None:
     wait_for("a complete replica group", lambda: ha_status(group).returncode == 0)
     bodies = send(master, range(10))
     expect_equal_logs(*(member.store for member in members))
+    assert "is in use" in reset_replica(group, restored).stderr
     restored.stop()
     back_up(restored)
     restored.start()
@@ -283,7 +289,7 @@ def test_only_a_backup_is_left(group: Group, mode: str) -> None:
     restore(restored)
     for member in others(members, restored):
         member.store.rename(member.directory / "store.replaced")
-    (restored.store / "config/replica.json").unlink()
+    assert reset_replica(group, restored).returncode == 0
     if mode == "dledger":
         restored.start()
     else:

@@ -143,8 +143,7 @@ void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
   const int64_t epoch_id = NumberIn(header, R"("epochId":)");
   if (header.contains(R"("inEpoch":true)")) {
     if (!pipe.checked_epoch.has_value() || pipe.checked_epoch->id != epoch_id) {
-      const auto epochs =
-          ReadReplicaFile(cluster_.broker_machine(pipe.from), LogOnDisk::Layer::kDurable).epochs;
+      const auto epochs = ReadReplicaFile(cluster_.broker_machine(pipe.from)).epochs;
       const auto epoch = std::ranges::find(epochs, epoch_id, &ha::Epoch::id);
       if (epoch == epochs.end())
         return Report(pipe.from, "acknowledges an epoch that is not durable");
@@ -193,8 +192,7 @@ void LinkWitness::OnVoteRequest(int candidate, const ha::Request& request) {
 }
 
 void LinkWitness::CheckVoteIsDurable(int voter, const ha::Request& request) {
-  const ha::ReplicaState state =
-      ReadReplicaFile(cluster_.broker_machine(voter), LogOnDisk::Layer::kDurable);
+  const ha::ReplicaState state = ReadReplicaFile(cluster_.broker_machine(voter));
   if (state.term < request.term ||
       (state.term == request.term && state.voted_for != request.member)) {
     Report(voter, fmt::format("has sent a vote that is not durable (term {})", request.term));
@@ -237,8 +235,7 @@ void LinkWitness::OnLead(int leader, int64_t term) {
   // The only voter has asked nobody.
   campaign.voters.insert(
       MemberId(static_cast<int>(std::ranges::find(nodes, leader) - nodes.begin())));
-  const ha::ReplicaState state =
-      ReadReplicaFile(cluster_.broker_machine(leader), LogOnDisk::Layer::kDurable);
+  const ha::ReplicaState state = ReadReplicaFile(cluster_.broker_machine(leader));
   if (state.term > term) return;  // It may follow another leader by now.
   // The only voter may have changed the members before it reaches another one.
   std::vector<ha::Epoch> epochs = state.epochs;

@@ -7,6 +7,7 @@
 
 #include "client/admin/admin_controller.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "harness/cluster/sites.h"
 #include "runtime/gate.h"
 
@@ -98,7 +99,7 @@ void BrokerGroup::PolledElected(Context& ctx, int member) {
   CheckOneLeaderPerTerm(note);
   const bool joins_set =
       shape_.has_controllers() && shape_.SiteOf(member) == shape_.SiteOf(master_);
-  if (note.log_intact && (!joins_set || IsInStoredSets(member))) MarkIntact(member);
+  if (NotesIntactLog(machine(member)) && (!joins_set || IsInStoredSets(member))) MarkIntact(member);
   if (WaitsForLostDisk(member)) ForceElection(ctx, note.broker_id);
   const int64_t term = TermLedBy(note, member);
   if (!members_[member].status.master || term == 0 || term < master_term_) return;

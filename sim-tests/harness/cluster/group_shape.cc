@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "ha/replica_file.h"
-#include "sim/disk.h"
+#include "harness/cluster/primary_on_disk.h"
 
 namespace rmq::simtest {
 
@@ -19,20 +19,8 @@ std::string HaAddress(const sim::Machine& machine) {
   return fmt::format("{}:10912", machine.ip().ToString());
 }
 
-ha::ReplicaState ReadReplicaFile(sim::Machine& machine, sim::Disk::Layer layer) {
-  constexpr std::string_view kCopy = "store/config/replica.json";
-  const sim::Disk& disk = machine.disk();
-  const std::string copy = disk.ReadRange(kCopy, 0, SIZE_MAX, layer);
-  if (auto state = ha::ChooseReplicaState("", copy)) return *std::move(state);
-  // HA-11, HA-19: the copy is missing, corrupt, or empty on a full disk.
-  if (layer == sim::Disk::Layer::kDurable ? !disk.ReadDurableFile(kCopy).has_value()
-                                          : !disk.HasFile(kCopy)) {
-    return {};
-  }
-  const auto primary =
-      store::DecodePrimaryFile(disk.ReadRange("store/config/primary", 0, SIZE_MAX, layer));
-  return ha::ChooseReplicaState(primary.has_value() ? primary->replica : "", copy)
-      .value_or(ha::ReplicaState{});
+ha::ReplicaState ReadReplicaFile(sim::Machine& machine) {
+  return ha::ParseReplicaState(ReadPrimaryFile(machine).replica).value_or(ha::ReplicaState{});
 }
 
 int64_t TermLedBy(const ha::ReplicaState& note, int member) {

@@ -46,9 +46,8 @@ const char* MasterRole(GroupMode mode);
 std::string MemberId(int member);
 // Where replicas connect to the broker on `machine`.
 std::string HaAddress(const sim::Machine& machine);
-// config/replica.json of the store on `machine`. Empty if there is no such file.
-ha::ReplicaState ReadReplicaFile(sim::Machine& machine,
-                                 sim::Disk::Layer layer = sim::Disk::Layer::kCache);
+// The durable replication state of the store on `machine`. Blank if it has none.
+ha::ReplicaState ReadReplicaFile(sim::Machine& machine);
 // The term that `member` has begun to lead last, if it has not voted since. Else 0.
 int64_t TermLedBy(const ha::ReplicaState& note, int member);
 

@@ -18,7 +18,6 @@ namespace {
 constexpr std::string_view kLog = "store/commitlog/";
 constexpr std::string_view kQueues = "store/consumequeue/";
 constexpr std::string_view kCheckpoint = "store/checkpoint";
-constexpr std::string_view kPrimary = "store/config/primary";
 constexpr std::string_view kIndex = "store/index/";
 constexpr std::string_view kTimerCheckpoint = "store/config/timercheck";
 // STORE-52: up to where the log is durable.
@@ -206,7 +205,7 @@ std::string OriginalOf(std::string path) {
   for (const std::string_view suffix : {".tmp", ".damaged", ".bak", ".twin"}) {
     if (path.ends_with(suffix)) path.resize(path.size() - suffix.size());
   }
-  return path.ends_with("/replica.json") ? std::string(kPrimary) : path;
+  return path;
 }
 
 // Whether `file` is a state file that differs from its twin, or has none (STATE-7).

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/admin/admin.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "harness/faults/group_faults.h"
 #include "harness/retry.h"
 #include "harness/workloads/administrator.h"
@@ -148,7 +149,8 @@ class FailoverDrill {
     cluster_.ReplaceDisk(group_.node(replica_), group_.machine(master_).disk().Image());
     if (!group_.shape().has_controllers()) return {};
     // The manual's step: the copy must not have the master's store id.
-    return group_.machine(replica_).disk().RemoveFile("store/config/replica.json");
+    ResetReplicaOn(group_.machine(replica_));
+    return {};
   }
 
   // HA-18.

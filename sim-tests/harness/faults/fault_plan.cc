@@ -35,7 +35,7 @@ constexpr uint64_t kLongestStep = 16;  // in operations
 constexpr std::string_view kFilesOfSteps[] = {"/checkpoint", "/config/", "/timer", "/consumequeue/",
                                               ": remove"};
 // An election, a change of members and a promotion go through this file at each member.
-constexpr std::string_view kFileOfRoles = "replica.json";
+constexpr std::string_view kFileOfRoles = "/config/primary";
 constexpr seconds kStepBegins{4};
 // SWARM-88. The rest of the broker goes on meanwhile.
 constexpr std::string_view kFailing[] = {"read ",

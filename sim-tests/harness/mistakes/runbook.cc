@@ -11,8 +11,8 @@
 #include "client/admin/admin_controller.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/primary_on_disk.h"
 #include "harness/cluster/sites.h"
-#include "wire/json_bean.h"
 
 namespace rmq::simtest {
 namespace {
@@ -148,9 +148,8 @@ void Runbook::Intervene(Context& ctx, const Status& status, int attempt) {
     if (!SharesItsId(member)) continue;
     RMQ_REACHED("swarm: the operator gives a cloned store an identity of its own");
     Stop(ctx, member);
-    ha::ReplicaState state = ReadReplicaFile(machine(member));
-    state.store_id.clear();
-    machine(member).disk().WriteFile("/store/config/replica.json", wire::ToJson(state));
+    // After a refusal the two stores still share their id, and the next attempt comes here again.
+    static_cast<void>(ResetIdentityOn(machine(member)));
   }
 }
 

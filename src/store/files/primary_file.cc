@@ -17,7 +17,6 @@
 namespace rmq::store {
 namespace {
 
-constexpr std::string_view kPrimaryName = "primary";
 constexpr size_t kPrimaryPageSize = 4096;
 constexpr size_t kPrimarySparePages = 4;  // of each copy
 constexpr uint64_t kLargestPrimaryFile = 256 << 20;
@@ -79,13 +78,18 @@ size_t PrimaryFileSizeFor(std::string_view copy) {
 
 // The zeros are written, because a file system may need space to fill a range that is only
 // reserved.
-Result<void> MakePrimaryFile(Context& ctx, runtime::Directory& directory, std::string_view copy) {
+std::string LayOutPrimaryFile(std::string_view copy) {
   std::string bytes(PrimaryFileSizeFor(copy), '\0');
   for (size_t at = 0; at < copy.size(); at += kPrimaryPageSize) {
     const std::string_view page = copy.substr(at, kPrimaryPageSize);
     for (const size_t number : {0U, 1U})
       bytes.replace(PlaceInPrimaryFile(number, at), page.size(), page);
   }
+  return bytes;
+}
+
+Result<void> MakePrimaryFile(Context& ctx, runtime::Directory& directory, std::string_view copy) {
+  const std::string bytes = LayOutPrimaryFile(copy);
   Result<void> made =
       runtime::ReplaceFile(ctx, directory, kPrimaryName, bytes, runtime::OldFile::kGoes);
   if (!made.has_value())
@@ -132,6 +136,10 @@ std::optional<PrimaryState> DecodePrimaryFile(std::string_view bytes) {
   return best.sequence == 0 ? std::nullopt : std::optional(best.state);
 }
 
+std::string EncodePrimaryFile(const PrimaryState& state) {
+  return LayOutPrimaryFile(EncodePrimaryCopy(1, state));
+}
+
 Result<void> PrimaryFile::Load(Context& ctx) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   if (is_loaded_) return {};
@@ -163,6 +171,7 @@ Result<void> PrimaryFile::Read(Context& ctx) {
     RMQ_LOG_EVENT(log(), kWarn, "store", "store.file-lost",
                   "{}/{}: both copies are corrupt; going on without", directory_->path(),
                   kPrimaryName);
+    state_.was_corrupt = true;
     return {};
   }
   state_ = best.state;

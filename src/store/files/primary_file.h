@@ -22,6 +22,8 @@
 
 namespace rmq::store {
 
+inline constexpr std::string_view kPrimaryName = "primary";
+
 struct PrimaryState {
   // Of the machine at the last start. An empty text: the disk has failed since.
   std::optional<std::string> boot_id;
@@ -33,7 +35,8 @@ struct PrimaryState {
   std::vector<std::string> former_broker_names;  // The oldest comes first.
   // By key: the last change of a shared setting that this member has taken from the log.
   std::map<std::string, int64_t> taken_settings;
-  std::string replica;  // term, vote and epochs (HA-11)
+  std::string replica;       // term, vote and epochs (HA-11)
+  bool was_corrupt = false;  // A start has found no good copy, and begun with a blank state.
   bool operator==(const PrimaryState&) const = default;
 
   template <typename V>
@@ -45,12 +48,15 @@ struct PrimaryState {
     v.Field("formerBrokerNames", former_broker_names);
     v.Field("replica", replica);
     v.Field("takenSettings", taken_settings);
+    v.Field("wasCorrupt", was_corrupt);
     integrity.Fields(v);
   }
 };
 
 // The newest good copy in the bytes of a primary file. Empty: there is none.
 std::optional<PrimaryState> DecodePrimaryFile(std::string_view bytes);
+// The bytes of a new primary file.
+std::string EncodePrimaryFile(const PrimaryState& state);
 
 class PrimaryFile {
  public:
@@ -61,7 +67,7 @@ class PrimaryFile {
       : runtime_(runtime), store_root_(std::move(store_root)) {}
 
   // Reads the file at the first call, and makes both copies good and durable. The state is blank
-  // without a file, and with a warning if both copies are corrupt.
+  // without a file. If both copies are corrupt, it warns, and only `was_corrupt` is set.
   Result<void> Load(Context& ctx);
   // Loads, and changes the state. It is durable when this returns. After a failure the next Load
   // finds the old or the new state, and the next Update writes the new one. kNoSpace: the file has
