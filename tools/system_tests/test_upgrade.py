@@ -1,33 +1,26 @@
 """Upgrades running brokers from the programs in --old to those in --new, and compares their state.
 
+--old names the programs of the last release, 0.4.0.
+
 Topics, groups, offsets, messages and waiting messages from before must be there afterwards, also
 at the replicas. These upgrade a group member by member. Each member leads in between, and also has
 the users, locks and leases that a master of the other version has written:
 
   dledger_rolling                   a DLedger group of three
-  dledger_loaded                    the same while our client sends; the log format changes last
+  dledger_loaded                    the same while our client sends
   pair_rolling, pair_master_first   a master and its slave, in both orders
 
-This one needs 0.3 or later in --old, and mqadmin in both directories:
+This one needs mqadmin in both directories:
 
   catalog_rolling                   a cluster with access control and a catalog, member by member
 
 These stop the followers or the slave, then the leader or master, and start all with new programs:
 
-  single_stopped, single_killed     one broker, stopped cleanly or killed. No message waits, so
-                                    these two also suit store format 1
+  single_stopped, single_killed     one broker, stopped cleanly or killed.
   dledger_stopped, dledger_killed   a DLedger group of three
   pair_stopped, pair_killed         a master and its slave
 
-Without names: all of the above. The first four need 0.2 or later in --old. For 0.1, whose
-replication protocol differs, there are:
-
-  new_follower, new_slave, new_master
-                                    this one member is upgraded first. It must log that the
-                                    replication protocol versions differ, and no log may be copied.
-                                    Then the others are upgraded
-
-Both directories need mqnamesrv and mqbroker.
+Without names: all of the above. Both directories need mqnamesrv and mqbroker.
 """
 
 import argparse
@@ -41,8 +34,7 @@ import pytest
 
 from lib import broker_requests as broker
 from lib import closed_cluster, pop_requests, servers
-from lib.groups import (
-    SMALL_FILES, Group, Keys, Member, expect_equal_logs, log_of, wait_for)
+from lib.groups import SMALL_FILES, Group, Keys, Member, expect_equal_logs, wait_for
 from lib.loads import our_load
 
 PREFIX = "trial_"  # of the topics and groups that are compared
@@ -51,8 +43,8 @@ QUEUES = 4
 WAIT_SECONDS = 10  # of the messages that wait during the upgrade
 KEYS = {**SMALL_FILES, "waitTimeMillsInSendQueue": 5000, "messageDelayLevel": f"1s {WAIT_SECONDS}s",
         "flushConsumerOffsetInterval": 200, "flushDelayOffsetInterval": 200}
-REFUSAL = "replication protocol version"
 UNREADABLE_RECORD = "may lack changes"  # in the warning of META-7
+FORGOTTEN_STATE = "forgets its term"  # in the warning of HA-19
 AUTH_CREATE_USER, AUTH_GET_USER, AUTH_CREATE_ACL, AUTH_GET_ACL = 3001, 3004, 3006, 3009
 # The inner user's secret seals the passwords in records.
 ROLLING_KEYS = {**KEYS, "innerClientAuthenticationCredentials":
@@ -66,7 +58,7 @@ pytestmark = pytest.mark.named
 def binaries(options: argparse.Namespace) -> Path:
     """`group` begins with these."""
     if not options.old:
-        pytest.fail("--old DIR must name the programs of an earlier release", pytrace=False)
+        pytest.fail("--old DIR must name the programs of the last release", pytrace=False)
     return options.old
 
 
@@ -190,32 +182,6 @@ def upgrade(group: Group, members: list[Member], new: Path, end: Callable[[Membe
     print(f"all state is at {master.name}, and then at {successor.name}")
 
 
-def upgrade_one_first(group: Group, members: list[Member], early: Member, new: Path) -> None:
-    master = members[-1]
-    refused = members[0]  # The replica whose version is not the master's.
-    expected = state_of(master)
-    early.stop()
-    log_before = log_of(refused.store)
-    output = early.directory / "broker.log"
-    output_before = output.stat().st_size
-    early.program = new / "mqbroker"
-    early.start()
-    wait_for(f"'{REFUSAL}' in {output}",
-             lambda: REFUSAL.encode() in output.read_bytes()[output_before:], 45)
-    if group.master(replicas=len(members) - 2) is not master:
-        raise servers.Trouble(f"{master.name} is no longer the master")
-    expect_state(master, expected)
-    broker.send(master.address, TOPIC, 0, "while the versions differ")
-    if master.leads(replicas=len(members) - 1):
-        raise servers.Trouble(f"{master.name} counts {refused.name} as a replica")
-
-    def stop_and_compare(member: Member) -> None:
-        member.stop()
-        if member is refused and log_of(refused.store) != log_before:
-            raise servers.Trouble(f"the log of {refused.name} has changed")
-    upgrade(group, members, new, stop_and_compare)
-
-
 def upgrade_single(group: Group, new: Path, end: Callable[[Member], None]) -> None:
     master = group.start_as(0, "ASYNC_MASTER", KEYS)
     servers.await_route(group.address, lambda: True)
@@ -249,7 +215,10 @@ class RollingUpgrade:
             member.stop()
             member.program = self.new / "mqbroker"
             member.start()
-            return self.group.master(replicas=len(self.members) - 1)
+            master = self.group.master(replicas=len(self.members) - 1)
+            assert not (member.store / "config/replica.json").exists()  # HA-19
+            assert FORGOTTEN_STATE not in member.output()
+            return master
         self.step(f"{member.name} is upgraded", restart)
 
     def hand_over(self, member: Member) -> None:
@@ -331,16 +300,16 @@ def test_dledger_rolling_keeps_all_state(group: Group, new: Path) -> None:
 def test_dledger_loaded_serves_throughout(group: Group, new: Path) -> None:
     members = start_filled(group, dledger=True)
     replace_namesrv(group, new)
-    old_format = group.master(replicas=2).facts().get("logFormat", "3")
     with our_load(group) as load:
         for member in members:
             member.stop()
-            assert group.master(replicas=1).facts().get("logFormat", "3") == old_format
+            group.master(replicas=1)
             load.await_acks()
             member.program = new / "mqbroker"
             member.start()
             leader = group.master(replicas=2)
-        wait_for("log format 4", lambda: leader.facts()["logFormat"] == "4")
+            if leader.program.parent != new:
+                assert leader.facts()["logFormat"] == "4"  # HA-38
         load.await_acks()
     expect_equal_logs(*(member.store for member in members))
 
@@ -362,7 +331,7 @@ def test_pair_master_first_keeps_all_state(group: Group, new: Path) -> None:
 
 
 def test_catalog_rolling_takes_changes_throughout(group: Group, new: Path) -> None:
-    """ACCESS-53, ACCESS-54. The catalog leader comes last, so the other master needs the key."""
+    """ACCESS-53. The catalog leader comes last, so new brokers follow an old one."""
     keys = {**SMALL_FILES, **closed_cluster.CLOSED, "catalogBrokerName": "broker-a"}
     closed_cluster.restart_namesrv(group, closed_cluster.CLOSED)
     leader = group.start_as(0, "ASYNC_MASTER", keys)
@@ -382,11 +351,9 @@ def test_catalog_rolling_takes_changes_throughout(group: Group, new: Path) -> No
     expect_a_change_everywhere("before")
     group.binaries = new
     closed_cluster.restart_namesrv(group, closed_cluster.CLOSED)
-    steps = [(slave, "false"), (master, "true"), (leader, "false"), (master, "false")]
-    for number, (member, trusts) in enumerate(steps):
+    for number, member in enumerate([slave, master, leader]):
         member.stop()
         member.program = new / "mqbroker"
-        member.configure({**member.keys, "trustUnprovenServers": trusts})
         member.start()
         expect_a_change_everywhere(f"step{number}")
 
@@ -413,21 +380,3 @@ def test_pair_stopped_keeps_all_state(group: Group, new: Path) -> None:
 
 def test_pair_killed_keeps_all_state(group: Group, new: Path) -> None:
     upgrade(group, start_filled(group, dledger=False), new, Member.kill)
-
-
-@pytest.mark.named
-def test_new_follower_refuses_the_old_protocol(group: Group, new: Path) -> None:
-    members = start_filled(group, dledger=True)
-    upgrade_one_first(group, members, members[0], new)
-
-
-@pytest.mark.named
-def test_new_slave_refuses_the_old_protocol(group: Group, new: Path) -> None:
-    members = start_filled(group, dledger=False)
-    upgrade_one_first(group, members, members[0], new)
-
-
-@pytest.mark.named
-def test_new_master_refuses_the_old_protocol(group: Group, new: Path) -> None:
-    members = start_filled(group, dledger=False)
-    upgrade_one_first(group, members, members[-1], new)
