@@ -8,6 +8,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "base/parse_integer.h"
 #include "wire/from_chars.h"
 
 namespace rmq::simtest {
@@ -73,12 +74,9 @@ std::optional<std::vector<std::string>> Arguments::TakeCommand() {
 uint64_t Arguments::TakeNumber(const std::string& name, uint64_t otherwise) {
   const auto text = Take(name);
   if (!text.has_value()) return otherwise;
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  if (error != std::errc{} || end != text->data() + text->size()) {
-    RefuseValue(name, *text, "a whole number, 0 or more");
-  }
-  return number;
+  const auto number = ParseInteger<uint64_t>(*text);
+  if (!number.has_value()) RefuseValue(name, *text, "a whole number, 0 or more");
+  return number.value_or(0);
 }
 
 nanoseconds Arguments::TakeSeconds(const std::string& name, std::string_view otherwise) {

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <optional>
 #include <set>
 
+#include "base/parse_integer.h"
 #include "wire/client_bodies.h"
 #include "wire/json_bean.h"
 #include "wire/message_properties.h"
@@ -63,8 +63,8 @@ std::string LogOffsetOf(const RemotingCommand& answer) {
   std::string_view id = answer.ext_fields.Find("msgId").value_or("");
   id = id.substr(0, id.find(','));
   if (id.size() < kDigits) return "";
-  uint64_t offset = 0;
-  std::from_chars(id.data() + id.size() - kDigits, id.data() + id.size(), offset, 16);
+  const uint64_t offset =
+      ParseLeadingInteger<uint64_t>(id.substr(id.size() - kDigits), 16).value_or(0);
   return fmt::format(" logOffset={}", offset);
 }
 

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cstring>
 #include <fstream>
 #include <map>
 
 #include "base/hash.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "console/recording.h"
@@ -25,24 +25,15 @@ namespace {
 constexpr size_t kLargestRunFile = 256 << 20;
 constexpr size_t kLongestQuotedLine = 200;
 
-// Takes the digits from the front of `text`. Empty: there are none, or they exceed 64 bits.
-std::optional<uint64_t> TakeNumber(std::string_view& text) {
-  uint64_t value = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc()) return std::nullopt;
-  text.remove_prefix(static_cast<size_t>(rest - text.data()));
-  return value;
-}
-
 // Takes " 1/365" from the end of an occasion. Without it, object and counter are 0.
 sim::Deviation TakeObjectAndCounter(std::string_view& occasion) {
   const size_t blank = occasion.rfind(' ');
   if (blank == std::string_view::npos) return {};
   std::string_view numbers = occasion.substr(blank + 1);
-  const std::optional<uint64_t> object = TakeNumber(numbers);
+  const std::optional<uint64_t> object = TakeInteger<uint64_t>(numbers);
   if (!object.has_value() || !numbers.starts_with('/')) return {};
   numbers.remove_prefix(1);
-  const std::optional<uint64_t> counter = TakeNumber(numbers);
+  const std::optional<uint64_t> counter = TakeInteger<uint64_t>(numbers);
   if (!counter.has_value() || !numbers.empty()) return {};
   occasion = occasion.substr(0, blank);
   return {.object = *object, .counter = *counter};
@@ -56,7 +47,7 @@ bool ReadDraws(std::string_view line, sim::DrawRecord& draws) {
   sim::Deviation draw = TakeObjectAndCounter(occasion);
   for (size_t at = line.find(kEquals); at != std::string_view::npos;) {
     std::string_view rest = line.substr(at + kEquals.size());
-    const std::optional<uint64_t> value = TakeNumber(rest);
+    const std::optional<uint64_t> value = TakeInteger<uint64_t>(rest);
     if (!value.has_value() || (!rest.empty() && !rest.starts_with(','))) {
       at = line.find(kEquals, at + 1);
       continue;
@@ -94,8 +85,9 @@ std::optional<sim::Hash128> ParseRunHash(std::string_view text) {
   if (text.size() != 2 * kDigitsOfHalf) return std::nullopt;
   sim::Hash128 hash;
   for (uint64_t* half : {&hash.high, &hash.low}) {
-    const char* const end = text.data() + kDigitsOfHalf;
-    if (std::from_chars(text.data(), end, *half, 16).ptr != end) return std::nullopt;
+    const auto value = ParseInteger<uint64_t>(text.substr(0, kDigitsOfHalf), 16);
+    if (!value.has_value()) return std::nullopt;
+    *half = *value;
     text.remove_prefix(kDigitsOfHalf);
   }
   return hash;
@@ -201,7 +193,7 @@ Result<RunRecord> RunRecord::FromScript(std::string_view text) {
     const std::string_view line = Trim(TakePart(text, '\n'), kLineBlanks);
     if (line.empty() || line.starts_with('#')) continue;
     std::string_view digits = AfterKeyword("seed ", line);
-    if (const std::optional<uint64_t> seed = TakeNumber(digits)) {
+    if (const std::optional<uint64_t> seed = TakeInteger<uint64_t>(digits)) {
       record.draws.seed = *seed;
     } else if (const auto cause = AfterKeyword("fails by ", line); !cause.empty()) {
       record.causes.insert(CauseFromWords(cause));

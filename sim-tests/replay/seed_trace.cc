@@ -5,11 +5,11 @@
 //   seed_trace events --seed N --chunk C [--kill-mode unwind|abandon]
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cstdint>
 #include <cstdio>
 #include <string_view>
 
+#include "base/parse_integer.h"
 #include "harness/swarm.h"
 #include "replay/bisect.h"
 
@@ -24,9 +24,7 @@ class NullSink final : public sim::LogSink {
 };
 
 uint64_t Number(std::string_view text) {
-  uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return ParseLeadingInteger<uint64_t>(text).value_or(0);
 }
 
 int Main(int argc, char** argv) {

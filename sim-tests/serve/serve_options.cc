@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 
 #include "apps/mqadmin/cluster_file/parse.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "real/read_stream.h"
 #include "serve/served_run.h"
@@ -104,10 +104,8 @@ void TakeTopics(Arguments& arguments, ServedSetup& setup) {
       refuse("the types are normal, fifo, delay and transaction");
     }
     if (rest.empty()) continue;
-    const char* const end = rest.data() + rest.size();
-    const auto [last, error] = std::from_chars(rest.data(), end, topic.queues);
-    if (error != std::errc() || last != end || topic.queues < 1 ||
-        topic.queues > kMostDeclaredQueues) {
+    topic.queues = ParseInteger<int32_t>(rest).value_or(0);
+    if (topic.queues < 1 || topic.queues > kMostDeclaredQueues) {
       refuse(fmt::format("a topic has 1 to {} queues", kMostDeclaredQueues));
     }
   }

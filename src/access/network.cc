@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::access {
@@ -33,9 +33,9 @@ Result<Network> Network::Parse(std::string_view text) {
   const size_t all_bits = 8 * network.address_.size();
   network.prefix_bits_ = all_bits;
   if (slash == std::string_view::npos) return network;
-  const char* const end = text.data() + text.size();
-  const auto [rest, error] = std::from_chars(text.data() + slash + 1, end, network.prefix_bits_);
-  if (error != std::errc{} || rest != end || network.prefix_bits_ > all_bits) return refuse();
+  const auto prefix_bits = ParseInteger<size_t>(text.substr(slash + 1));
+  if (!prefix_bits.has_value() || *prefix_bits > all_bits) return refuse();
+  network.prefix_bits_ = *prefix_bits;
   // Contains compares ::ffff:10.0.0.7 as 10.0.0.7.
   const IpAddress unmapped = Unmapped(*address);
   if (const size_t dropped = all_bits - 8 * unmapped.size(); network.prefix_bits_ >= dropped) {

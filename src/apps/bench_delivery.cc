@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "apps/process_stats.h"
+#include "base/parse_integer.h"
 #include "client/consumer/push_consumer.h"
 #include "runtime/mutex.h"
 
@@ -32,9 +32,9 @@ class Delivery {
   void Received(Tick now, const client::MessageExt& message) {
     const std::string_view text = message.properties.Find(stamp_).value_or("");
     if (text == kProbe) probed_.insert(message.queue);
-    int64_t sent_at = 0;
-    if (std::from_chars(text.begin(), text.end(), sent_at).ec != std::errc()) return;
-    measured_.latencies_ns.push_back((now - origin_).count() - sent_at);
+    const auto sent_at = ParseLeadingInteger(text);
+    if (!sent_at.has_value()) return;
+    measured_.latencies_ns.push_back((now - origin_).count() - *sent_at);
     if (IsComplete()) complete_.NotifyAll();
   }
 

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <charconv>
 #include <cstdio>
 
 #include "apps/bench.h"
@@ -16,6 +15,7 @@
 #include "apps/bench_producers.h"
 #include "apps/java_options.h"
 #include "apps/program.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "tls/tls_network.h"
 
@@ -87,9 +87,8 @@ Result<std::vector<int64_t>> NumbersFrom(std::string_view text) {
   std::vector<int64_t> numbers;
   while (!text.empty()) {
     const std::string_view part = rmq::TakePart(text, ',');
-    int64_t number = 0;
-    const auto [end, error] = std::from_chars(part.data(), part.data() + part.size(), number);
-    if (error != std::errc() || end != part.data() + part.size() || number <= 0) {
+    const int64_t number = rmq::ParseInteger(part).value_or(0);
+    if (number <= 0) {
       return rmq::Fail(ErrorCode::kInvalidArgument,
                        fmt::format("{}: expected numbers separated by commas", part));
     }

@@ -6,11 +6,11 @@
 #include <unistd.h>
 
 #include <array>
-#include <charconv>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 
+#include "base/parse_integer.h"
 #include "base/version.h"
 #include "real/real_runtime.h"
 #include "real/system_log.h"
@@ -93,11 +93,8 @@ Result<int64_t> NumberFlag(const FlagValues& flags, std::string_view long_name, 
                            int64_t min, int64_t max) {
   if (!flags.Has(long_name)) return fallback;
   const std::string_view text = flags.Get(long_name);
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error == std::errc() && end == text.data() + text.size() && number >= min && number <= max) {
-    return number;
-  }
+  const auto number = ParseInteger(text);
+  if (number.has_value() && *number >= min && *number <= max) return *number;
   return Fail(ErrorCode::kInvalidArgument,
               fmt::format("--{} {}: expected a number from {} to {}", long_name, text, min, max));
 }

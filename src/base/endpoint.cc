@@ -2,29 +2,21 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <optional>
 #include <vector>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq {
 namespace {
-
-template <typename T>
-std::optional<T> ParseNumber(std::string_view text, int base = 10) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (error != std::errc() || end != text.data() + text.size() || text.empty()) return std::nullopt;
-  return value;
-}
 
 std::optional<IpAddress> ParseV4(std::string_view text) {
   IpAddress ip;
   for (size_t i = 0; i < 4; ++i) {
     const size_t dot = i < 3 ? text.find('.') : text.size();
     if (dot == std::string_view::npos) return std::nullopt;
-    const auto number = ParseNumber<uint8_t>(text.substr(0, dot));
+    const auto number = ParseInteger<uint8_t>(text.substr(0, dot));
     if (!number) return std::nullopt;
     ip.bytes[i] = *number;
     if (i < 3) text.remove_prefix(dot + 1);
@@ -44,7 +36,7 @@ bool ParseGroups(std::string_view text, std::vector<uint16_t>& groups) {
       groups.push_back(static_cast<uint16_t>(v4->bytes[2] << 8 | v4->bytes[3]));
       return groups.size() <= 8;
     }
-    const auto group = part.size() <= 4 ? ParseNumber<uint16_t>(part, 16) : std::nullopt;
+    const auto group = part.size() <= 4 ? ParseInteger<uint16_t>(part, 16) : std::nullopt;
     if (!group || groups.size() == 8) return false;
     groups.push_back(*group);
     if (colon == std::string_view::npos) return true;
@@ -99,7 +91,7 @@ Result<HostPort> HostPort::Parse(std::string_view text) {
     return Fail(ErrorCode::kInvalidArgument, fmt::format("'{}' is not host:port", text));
   };
   if (colon == std::string_view::npos || colon == 0) return bad();
-  const auto port = ParseNumber<uint16_t>(text.substr(colon + 1));
+  const auto port = ParseInteger<uint16_t>(text.substr(colon + 1));
   if (!port) return bad();
   std::string_view host = text.substr(0, colon);
   if (host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);

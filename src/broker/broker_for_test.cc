@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
+#include "base/parse_integer.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
 #include "wire/message.h"
@@ -249,10 +248,7 @@ std::string Property(std::string_view name, std::string_view value) {
 }
 
 int64_t Number(const RemotingCommand& answer, std::string_view field) {
-  const std::string text(answer.ext_fields.Find(field).value_or("-999"));
-  int64_t number = -999;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return ParseLeadingInteger(answer.ext_fields.Find(field).value_or("")).value_or(-999);
 }
 
 wire::StoredMessage FirstPulled(const RemotingCommand& answer) {

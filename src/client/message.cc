@@ -1,7 +1,6 @@
 #include "client/message.h"
 
-#include <charconv>
-
+#include "base/parse_integer.h"
 #include "wire/compression.h"
 #include "wire/message.h"
 #include "wire/message_batch.h"
@@ -65,9 +64,7 @@ MessagePtr MakeMessage(const wire::StoredMessage& stored, const Bytes& records,
 
 int64_t InnerBase(const MessageExt& batch) {
   const std::string_view text = batch.properties.Find(wire::kPropertyInnerBase).value_or("");
-  int64_t base = batch.queue_offset.value;
-  std::from_chars(text.data(), text.data() + text.size(), base);
-  return base;
+  return ParseLeadingInteger(text).value_or(batch.queue_offset.value);
 }
 
 // One stored message that carries many: each becomes a message of its own, with offsets that go up

@@ -1,9 +1,9 @@
 #include "client/topic_route.h"
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "wire/assignment.h"
 
@@ -24,8 +24,7 @@ void AddOrderedQueues(const std::string& topic, std::string_view conf,
     const std::string_view part = TakePart(conf, ';');
     const size_t colon = part.find(':');
     if (colon == std::string_view::npos) continue;
-    int32_t count = 0;
-    std::from_chars(part.data() + colon + 1, part.data() + part.size(), count);
+    const int32_t count = ParseLeadingInteger<int32_t>(part.substr(colon + 1)).value_or(0);
     AddQueues(topic, std::string(part.substr(0, colon)), count, to);
   }
 }

@@ -1,8 +1,8 @@
 #include "client/trace_record.h"
 
-#include <charconv>
 #include <optional>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::client {
@@ -19,13 +19,9 @@ class TraceFields {
   }
   int64_t Number() {
     const std::string field = Text();
-    int64_t number = 0;
-    const char* end = field.data() + field.size();
-    if (!field.empty()) {
-      const auto [stop, fault] = std::from_chars(field.data(), end, number);
-      broken_ = broken_ || stop != end || fault != std::errc();
-    }
-    return number;
+    const auto number = ParseInteger(field);
+    broken_ = broken_ || (!field.empty() && !number.has_value());
+    return number.value_or(0);
   }
   bool Flag() { return IsTrue(Text()); }
   bool at_last() const { return !rest_.contains('\x01'); }

@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::config {
@@ -13,8 +13,7 @@ namespace {
 
 // " (4 MiB)"; empty unless `bytes` is a whole number of such units.
 std::string InBinaryUnits(std::string_view bytes) {
-  int64_t count = 0;
-  std::from_chars(bytes.data(), bytes.data() + bytes.size(), count);
+  int64_t count = ParseLeadingInteger(bytes).value_or(0);
   std::string words;
   for (const std::string_view unit : {"KiB", "MiB", "GiB"}) {
     if (count == 0 || count % 1024 != 0) break;

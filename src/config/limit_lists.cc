@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "base/trim.h"
 
@@ -51,10 +51,9 @@ Result<int64_t> ParseLimit(const LimitKind& kind, std::string_view key, std::str
                 "a consumer group (Group:) can be limited only in pullRateLimits");
   }
   text = Trim(text, kSpaceAndTab);
-  int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const char* const unit = std::from_chars(text.data(), end, number).ptr;
-  const auto power = PowerOfLimitUnit(Trim(std::string_view(unit, end), kSpaceAndTab));
+  std::string_view unit = text;
+  const int64_t number = TakeInteger(unit).value_or(0);
+  const auto power = PowerOfLimitUnit(Trim(unit, kSpaceAndTab));
   const int64_t most = kind.counts_bytes ? kLargestByteLimit : INT32_MAX;
   if (power.has_value() && (kind.counts_bytes || *power == 0) && number >= 1 &&
       number <= most >> (10 * *power)) {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "config/description.h"
@@ -42,10 +43,13 @@ std::string_view TypeName(ConfigType type) {
 // What is copied from web pages has spaces that are none of ASCII, and that no editor shows.
 constexpr std::string_view kBlanks = " \t\r\n\f\u00A0\u200B\u3000\uFEFF";
 
-template <typename Number>
-std::optional<Number> ParseNumber(std::string_view text) {
-  if (text.starts_with('+')) text.remove_prefix(1);  // As Java's parseInt does.
-  Number number{};
+// Java's parseInt and parseDouble accept a plus sign.
+std::string_view WithoutPlusSign(std::string_view text) {
+  return text.substr(text.starts_with('+') ? 1 : 0);
+}
+
+std::optional<double> ParseDouble(std::string_view text) {
+  double number = 0;
   const auto [end, error] = wire::FromChars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
   return number;
@@ -195,11 +199,11 @@ std::expected<ConfigSchema::Value, std::string> ConfigSchema::ParseType(const Co
       break;
     case ConfigType::kInt:  // The rule has its bounds.
     case ConfigType::kLong:
-      if (const auto number = ParseNumber<int64_t>(text)) return *number;
+      if (const auto number = ParseInteger(WithoutPlusSign(text))) return *number;
       if (IsWholeNumber(text)) return std::unexpected(OutOfRange(key.rule));
       break;
     case ConfigType::kDouble:
-      if (const auto number = ParseNumber<double>(text)) return *number;
+      if (const auto number = ParseDouble(WithoutPlusSign(text))) return *number;
       break;
     case ConfigType::kString:
       for (const std::string_view choice : key.rule.one_of) {

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_call.h"

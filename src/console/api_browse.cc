@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "console/browser.h"
 #include "console/dead_letter_file.h"

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/parse_integer.h"
 #include "console/handlers.h"
 #include "console/inspect.h"
 #include "console/messages.h"

@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::console {

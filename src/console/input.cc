@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "wire/from_chars.h"
+#include "base/parse_integer.h"
 
 namespace rmq::console {
 namespace {
@@ -133,13 +133,6 @@ Result<void> Input::Check() const {
         fmt::format("there is no field '{}', only {}", member.key.text(), fmt::join(read_, ", ")));
   }
   return {};
-}
-
-std::optional<int64_t> ParseInteger(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = wire::FromChars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
 }
 
 std::optional<int64_t> ParseTime(std::string_view text) {

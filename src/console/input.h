@@ -51,8 +51,6 @@ class Input {
   std::string fault_;
 };
 
-// Empty unless all of `text` is one.
-std::optional<int64_t> ParseInteger(std::string_view text);
 // Ms since 1970, as a number or as "2026-12-25T21:00:00Z". Seconds, their fraction and the zone may
 // be left out; the zone is UTC then.
 std::optional<int64_t> ParseTime(std::string_view text);

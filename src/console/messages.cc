@@ -4,6 +4,7 @@
 
 #include <cstring>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "wire/base64.h"
 #include "wire/name_rules.h"

@@ -1,5 +1,6 @@
 #include "console/outcome.h"
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "client/admin/admin_call.h"
 #include "console/inspect.h"

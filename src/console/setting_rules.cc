@@ -1,5 +1,6 @@
 #include "console/setting_rules.h"
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "console/input.h"
 #include "wire/topic_config.h"

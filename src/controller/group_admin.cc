@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <utility>
 
 #include "access/refusal_log.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "raft/generation.h"
@@ -148,13 +148,12 @@ Result<std::set<int64_t>> ParseBrokerIds(std::string_view list) {
   std::set<int64_t> ids;
   while (!list.empty()) {
     const std::string_view text = Trim(TakePart(list, ';'), kSpaceAndTab);
-    int64_t id = 0;
-    const auto [end, error] = std::from_chars(text.begin(), text.end(), id);
-    if (error != std::errc() || end != text.end()) {
+    const auto id = ParseInteger(text);
+    if (!id.has_value()) {
       return Rejection(fmt::format("brokerControllerIdsToClean: '{}' is not a broker id. Write 1;2",
                                    access::Printable(text)));
     }
-    ids.insert(id);
+    ids.insert(*id);
   }
   return ids;
 }

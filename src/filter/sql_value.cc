@@ -3,6 +3,7 @@
 #include <cmath>
 #include <limits>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "wire/from_chars.h"
 
@@ -29,19 +30,6 @@ int OrderOfWholeAndDouble(int64_t whole, double real) {
 
 double AsDouble(const SqlValue& number) {
   return number.kind == SqlValue::Kind::kDouble ? number.real : static_cast<double>(number.integer);
-}
-
-// As Java's Long.valueOf.
-std::optional<int64_t> WholeOf(std::string_view text) {
-  if (text.starts_with('+')) {
-    text.remove_prefix(1);
-    if (text.starts_with('-')) return std::nullopt;
-  }
-  int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [rest, error] = wire::FromChars(text.data(), end, number);
-  if (error != std::errc{} || rest != end) return std::nullopt;
-  return number;
 }
 
 // As Java's Double.valueOf, without NaN and hexadecimal numbers.
@@ -113,12 +101,12 @@ double ComputeReal(char op, double a, double b) {
 SqlValue SqlNumberOf(const SqlValue& value) {
   if (value.is_number()) return value;
   if (!value.is_text() || value.text.size() > kLongestNumber) return SqlValue::Error();
-  if (const auto whole = WholeOf(value.text)) return SqlValue::Whole(*whole);
+  if (const auto whole = ParseJavaInteger(value.text)) return SqlValue::Whole(*whole);
   const std::optional<double> real = DoubleOf(value.text);
   if (!real.has_value()) return SqlValue::Error();
   if (std::abs(*real) >= 0x1p53) {  // From here on a double would round "9007199254740993.0".
     std::string_view fraction = value.text;
-    const std::optional<int64_t> whole = WholeOf(TakePart(fraction, '.'));
+    const std::optional<int64_t> whole = ParseJavaInteger(TakePart(fraction, '.'));
     if (whole.has_value() && fraction.find_first_not_of('0') == std::string_view::npos) {
       return SqlValue::Whole(*whole);
     }

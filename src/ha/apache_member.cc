@@ -6,11 +6,11 @@
 #include <optional>
 #include <ranges>
 
+#include "base/parse_integer.h"
 #include "base/trim.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
 #include "wire/checksum.h"
-#include "wire/from_chars.h"
 
 namespace rmq::ha {
 namespace {
@@ -21,11 +21,8 @@ constexpr uint32_t kChecksumBits = 0x7fff'ffff;
 
 // Empty unless all of `text` is a number that is not negative.
 std::optional<int64_t> ParseCount(std::string_view text) {
-  int64_t value = 0;
-  const char* end = std::to_address(text.end());
-  const auto [stop, error] = wire::FromChars(std::to_address(text.begin()), end, value);
-  if (error != std::errc() || stop != end || value < 0) return std::nullopt;
-  return value;
+  const auto value = ParseInteger(text);
+  return value >= 0 ? value : std::nullopt;
 }
 
 // The same at each member, and never 0.

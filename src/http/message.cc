@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::http {
@@ -54,12 +54,10 @@ std::string PercentEncode(std::string_view text) {
 std::string PercentDecode(std::string_view text) {
   std::string decoded;
   while (!text.empty()) {
-    uint8_t byte = 0;
-    const bool escape =
-        text.size() >= 3 && text[0] == '%' &&
-        std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3;
-    decoded += escape ? static_cast<char>(byte) : text[0];
-    text.remove_prefix(escape ? 3 : 1);
+    const bool may_be_escape = text.size() >= 3 && text[0] == '%';
+    const auto byte = may_be_escape ? ParseInteger<uint8_t>(text.substr(1, 2), 16) : std::nullopt;
+    decoded += byte.has_value() ? static_cast<char>(*byte) : text[0];
+    text.remove_prefix(byte.has_value() ? 3 : 1);
   }
   return decoded;
 }

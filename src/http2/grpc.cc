@@ -5,9 +5,9 @@
 
 #include <array>
 #include <bit>
-#include <charconv>
 
 #include "base/bytes.h"
+#include "base/parse_integer.h"
 
 namespace rmq::http2 {
 
@@ -54,10 +54,8 @@ std::optional<nanoseconds> ParseGrpcTimeout(std::string_view text) {
   constexpr nanoseconds kLongest = hours(24 * 365);
   if (text.size() < 2 || !kUnits.contains(text.back())) return std::nullopt;
   const nanoseconds unit = kLengths[kUnits.find(text.back())];
-  const char* digits_end = &text.back();
-  int64_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), digits_end, count);
-  if (error != std::errc() || end != digits_end || count < 0) return std::nullopt;
+  const int64_t count = ParseInteger(text.substr(0, text.size() - 1)).value_or(-1);
+  if (count < 0) return std::nullopt;
   return count >= kLongest / unit ? kLongest : count * unit;
 }
 

@@ -1,9 +1,9 @@
 #include "proxy/delivery.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "tls/digest.h"
 #include "wire/compression.h"
@@ -17,13 +17,6 @@ namespace {
 
 // A few kilobytes may claim to be gigabytes.
 constexpr size_t kMostUnpackedBytes = 64 << 20;
-
-template <typename T>
-std::optional<T> NumberIn(std::string_view text) {
-  T number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() ? std::optional(number) : std::nullopt;
-}
 
 // A body that can't be unpacked stays as it is, marked GZIP: withholding the message would stop an
 // orderly group for good.
@@ -64,9 +57,9 @@ bool FillField(std::string_view name, std::string_view value, v2::SystemProperti
   } else if (name == wire::kPropertyTraceContext) {
     system.set_trace_context(ValidUtf8(value));
   } else if (name == wire::kPropertyTimerDeliverMs) {
-    SetTime(*system.mutable_delivery_timestamp(), {NumberIn<int64_t>(value).value_or(0)});
+    SetTime(*system.mutable_delivery_timestamp(), {ParseLeadingInteger(value).value_or(0)});
   } else if (name == wire::kPropertyPriority) {
-    system.set_priority(NumberIn<int32_t>(value).value_or(0));
+    system.set_priority(ParseLeadingInteger<int32_t>(value).value_or(0));
   } else {
     return false;
   }

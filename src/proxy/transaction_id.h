@@ -4,12 +4,12 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::proxy {
@@ -26,10 +26,8 @@ struct TransactionId {
   static std::optional<TransactionId> Parse(std::string_view text) {
     TransactionId id;
     for (int64_t* offset : {&id.queue_offset, &id.commit_log_offset}) {
-      const std::string_view digits = TakePart(text, ':');
-      const char* last = digits.data() + digits.size();
-      const auto [end, error] = std::from_chars(digits.data(), last, *offset);
-      if (error != std::errc() || end != last || *offset < 0) return std::nullopt;
+      *offset = ParseInteger(TakePart(text, ':')).value_or(-1);
+      if (*offset < 0) return std::nullopt;
     }
     id.broker = text;
     return text.empty() ? std::nullopt : std::optional(id);

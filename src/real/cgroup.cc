@@ -1,10 +1,10 @@
 #include "real/cgroup.h"
 
-#include <charconv>
 #include <fstream>
 #include <string_view>
 #include <vector>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::real {
@@ -40,11 +40,10 @@ std::string UnescapedMountPath(std::string_view field) {
   std::string path;
   while (!field.empty()) {
     const std::string_view digits = field.substr(1, 3);
-    uint8_t byte = 0;
-    const bool escape = field.front() == '\\' && digits.size() == 3 &&
-                        std::from_chars(digits.begin(), digits.end(), byte, 8).ptr == digits.end();
-    path += escape ? static_cast<char>(byte) : field.front();
-    field.remove_prefix(escape ? 4 : 1);
+    const bool may_be_escape = field.front() == '\\' && digits.size() == 3;
+    const auto byte = may_be_escape ? ParseInteger<uint8_t>(digits, 8) : std::nullopt;
+    path += byte.has_value() ? static_cast<char>(*byte) : field.front();
+    field.remove_prefix(byte.has_value() ? 4 : 1);
   }
   return path;
 }

@@ -1,17 +1,15 @@
 #include "wire/header_codec.h"
 
-#include <charconv>
+#include "base/parse_integer.h"
 
 namespace rmq::wire {
 namespace {
 
-// Accepts what Java's Integer.parseInt does: one sign, then digits.
-template <typename T>
-bool ParseInteger(std::string_view text, T& into) {
-  if (text.size() > 1 && text[0] == '+' && text[1] != '-') text.remove_prefix(1);
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, into);
-  return error == std::errc{} && stop == end;
+template <typename Integer>
+bool ParseHeaderInteger(std::string_view text, Integer& into) {
+  const auto value = ParseJavaInteger<Integer>(text);
+  into = value.value_or(into);
+  return value.has_value();
 }
 
 bool EqualsIgnoringCase(std::string_view text, std::string_view lower) {
@@ -30,11 +28,11 @@ bool HeaderReader::Parse(std::string_view text, std::string& into) {
 }
 
 bool HeaderReader::Parse(std::string_view text, int32_t& into) {
-  return ParseInteger(text, into);
+  return ParseHeaderInteger(text, into);
 }
 
 bool HeaderReader::Parse(std::string_view text, int64_t& into) {
-  return ParseInteger(text, into);
+  return ParseHeaderInteger(text, into);
 }
 
 // As Boolean.parseBoolean, but for "1": so the clients in C++, up to 2.2.0, and those built on them

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/parse_integer.h"
 #include "wire/byte_scan.h"
 #include "wire/compact_text.h"
 #include "wire/header_encoding.h"
@@ -161,20 +162,18 @@ class Decoder {
   Result<void> ReadInt(int32_t& into) {
     RMQ_TRY(const std::string_view text, ReadKey());
     if (text == "null") return {};
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), into);
-    if (error != std::errc{} || end != text.data() + text.size()) {
-      return cursor_.Fault("expected an integer");
-    }
+    const auto value = ParseInteger<int32_t>(text);
+    if (!value.has_value()) return cursor_.Fault("expected an integer");
+    into = *value;
     return {};
   }
 
   // Its name or, from a few clients, its number.
   Result<void> ReadLanguage() {
     RMQ_TRY(const std::string_view text, ReadKey());
-    uint8_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    const bool numeric = error == std::errc{} && end == text.data() + text.size();
-    command_.language = numeric ? static_cast<LanguageCode>(number) : LanguageCodeFromName(text);
+    const auto number = ParseInteger<uint8_t>(text);
+    command_.language =
+        number.has_value() ? static_cast<LanguageCode>(*number) : LanguageCodeFromName(text);
     return {};
   }
 

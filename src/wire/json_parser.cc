@@ -2,6 +2,7 @@
 #include <cmath>
 #include <cstring>
 
+#include "base/parse_integer.h"
 #include "wire/from_chars.h"
 #include "wire/json.h"
 #include "wire/json_cursor.h"
@@ -27,9 +28,8 @@ std::span<const JsonMember> JsonValue::members() const {
 
 namespace {
 
-template <typename T>
-std::optional<T> ParseWhole(std::string_view text) {
-  T value{};
+std::optional<double> ParseJavaDouble(std::string_view text) {
+  double value = 0;
   if (text.size() > 1 && text[0] == '+' && text[1] != '-') text.remove_prefix(1);
   const char* end = text.data() + text.size();
   const auto [stop, error] = FromChars(text.data(), end, value);
@@ -41,9 +41,9 @@ std::optional<T> ParseWhole(std::string_view text) {
 
 std::optional<int64_t> JsonValue::AsInt() const {
   if (type_ != Type::kNumber && type_ != Type::kString) return std::nullopt;
-  if (const auto whole = ParseWhole<int64_t>(text())) return whole;
+  if (const auto whole = ParseJavaInteger(text())) return whole;
   // 12.0 and 1.2e1 are fine too; a fraction is cut off, as Java's casts do.
-  const auto number = ParseWhole<double>(text());
+  const auto number = ParseJavaDouble(text());
   constexpr double kLimit = 9223372036854775808.0;
   if (!number.has_value() || !(*number >= -kLimit && *number < kLimit)) return std::nullopt;
   return static_cast<int64_t>(*number);
@@ -51,7 +51,7 @@ std::optional<int64_t> JsonValue::AsInt() const {
 
 std::optional<double> JsonValue::AsDouble() const {
   if (type_ != Type::kNumber && type_ != Type::kString) return std::nullopt;
-  return ParseWhole<double>(text());
+  return ParseJavaDouble(text());
 }
 
 std::optional<bool> JsonValue::AsBool() const {

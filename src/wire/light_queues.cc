@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
-#include "wire/from_chars.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
@@ -101,9 +101,9 @@ std::vector<LightPlace> LightPlacesOf(std::string_view topic, std::string_view p
   std::string_view names = view.Find(kPropertyInnerMultiDispatch).value_or("");
   std::vector<LightPlace> places;
   while (!names.empty() && !offsets.empty()) {
-    LightPlace place{.queue = TakePart(names, kMultiDispatchSeparator), .offset = {-1}};
+    LightPlace place{.queue = TakePart(names, kMultiDispatchSeparator)};
     const std::string_view digits = TakePart(offsets, kMultiDispatchSeparator);
-    FromChars(digits.data(), digits.data() + digits.size(), place.offset.value);
+    place.offset.value = ParseLeadingInteger(digits).value_or(-1);
     if (IsLmq(place.queue) && place.queue != topic && place.offset.value >= 0 &&
         std::ranges::count(places, place.queue, &LightPlace::queue) == 0) {
       places.push_back(place);

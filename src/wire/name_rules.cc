@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
+
+#include "base/parse_integer.h"
 
 namespace rmq::wire {
 namespace {
@@ -40,23 +41,21 @@ Result<milliseconds> ParseDelayLevel(std::string_view level) {
     if (c == 'd') return 86'400'000;
     return 0;
   }(level.back());
-  int64_t number = 0;
-  const char* const end = level.data() + level.size() - 1;
-  const auto parsed = std::from_chars(level.data(), end, number);
-  if (unit == 0 || parsed.ec == std::errc::invalid_argument || parsed.ptr != end ||
-      level.starts_with('-')) {
+  const std::string_view digits = level.substr(0, level.size() - 1);
+  if (unit == 0 || digits.empty() || digits.find_first_not_of("0123456789") != digits.npos) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("delay level '{}' is not a whole number with the unit s, m, h or d; "
                             "levels are separated by blanks, as in 1s 5m 2h",
                             level));
   }
   const int64_t most = std::numeric_limits<int64_t>::max() / unit;
-  if (parsed.ec != std::errc() || number > most) {
+  const auto number = ParseInteger(digits);
+  if (!number.has_value() || *number > most) {
     return Fail(
         ErrorCode::kInvalidArgument,
         fmt::format("delay level '{}' is too long: {}{} at most", level, most, level.back()));
   }
-  return milliseconds(number * unit);
+  return milliseconds(*number * unit);
 }
 
 }  // namespace

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
+#include "base/parse_integer.h"
 #include "wire/base64.h"
 
 namespace rmq::wire {
@@ -37,12 +37,10 @@ Result<RecallHandle> RecallHandle::Parse(std::string_view text) {
   RecallHandle handle;
   handle.topic = TakeWord(rest);
   handle.broker_name = TakeWord(rest);
-  const std::string_view time = TakeWord(rest);
+  const auto time = ParseInteger(TakeWord(rest));
+  handle.deliver_time.ms = time.value_or(0);
   handle.uniq_id = TakeWord(rest);
-  const auto [end, error] =
-      std::from_chars(time.data(), time.data() + time.size(), handle.deliver_time.ms);
-  const bool timed = error == std::errc() && end == time.data() + time.size();
-  if (version == kVersion && timed && !handle.uniq_id.empty()) return handle;
+  if (version == kVersion && time.has_value() && !handle.uniq_id.empty()) return handle;
   return Fail(ErrorCode::kInvalidArgument,
               fmt::format("'{}' is not a recall handle", text.substr(0, 256)));
 }

@@ -3,8 +3,8 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
-#include "wire/from_chars.h"
 #include "wire/name_rules.h"
 
 namespace rmq::wire {
@@ -18,11 +18,9 @@ Error MalformedHandle(std::string_view field) {
 // With the blank behind it.
 template <typename Number>
 bool TakeHandleNumber(std::string_view& text, Number& number) {
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = FromChars(text.data(), end, number);
-  if (error != std::errc() || (stop != end && *stop != ' ')) return false;
-  text = {stop == end ? end : stop + 1, end};
-  return true;
+  const auto value = ParseInteger<Number>(TakePart(text, ' '));
+  number = value.value_or(number);
+  return value.has_value();
 }
 
 }  // namespace

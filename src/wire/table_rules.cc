@@ -4,7 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/parse_integer.h"
 
 namespace rmq::wire {
 namespace {
@@ -20,7 +21,7 @@ std::optional<milliseconds> DurationOfAttribute(std::string_view value, millisec
     unit = size;
     break;
   }
-  const std::optional<int64_t> count = NumberOfAttribute(value);
+  const std::optional<int64_t> count = ParseInteger(value);
   if (!count.has_value()) return std::nullopt;
   return std::clamp<int64_t>(*count, 0, kLongest / unit) * unit;
 }
@@ -45,19 +46,12 @@ Result<void> ValidateUser(std::string_view name) {
   return Fail(ErrorCode::kInvalidArgument, "the name @type is reserved");  // JSON-8
 }
 
-std::optional<int64_t> NumberOfAttribute(std::string_view value) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
-  if (error != std::errc() || end != value.data() + value.size()) return std::nullopt;
-  return number;
-}
-
 bool CanBe(const KnownAttribute& attribute, std::string_view value) {
   switch (attribute.kind) {
     case AttributeKind::kText:
       return true;
     case AttributeKind::kNumber:
-      return NumberOfAttribute(value).has_value();
+      return ParseInteger(value).has_value();
     case AttributeKind::kOneOf:
       return std::ranges::find(attribute.values, value) != attribute.values.end();
     case AttributeKind::kHours:
@@ -88,7 +82,7 @@ milliseconds DedupWindowOf(const Attributes& topic) {
 }
 
 minutes LiteExpirationOf(const Attributes& topic) {
-  const auto count = NumberOfAttribute(ValueOfAttribute(topic, kAttributeLiteExpiration));
+  const auto count = ParseInteger(ValueOfAttribute(topic, kAttributeLiteExpiration));
   return minutes(std::clamp<int64_t>(count.value_or(0), 0, kLongestLiteExpirationMinutes));
 }
 
@@ -99,7 +93,7 @@ bool IsLiteParent(const Attributes& topic) {
 std::optional<LiteGroup> LiteGroup::Of(const Attributes& group) {
   const std::string_view parent = ValueOfAttribute(group, kAttributeLiteBindTopic);
   if (parent.empty()) return std::nullopt;
-  const auto quota = NumberOfAttribute(ValueOfAttribute(group, kAttributeLiteQuota));
+  const auto quota = ParseInteger(ValueOfAttribute(group, kAttributeLiteQuota));
   return LiteGroup{
       .parent = std::string(parent),
       .is_exclusive = ValueOfAttribute(group, kAttributeLiteModel) == "Exclusive",

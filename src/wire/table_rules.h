@@ -74,7 +74,6 @@ inline const KnownAttribute kGroupAttributes[] = {
     {kAttributeLiteWildcard, AttributeKind::kText, {}},
     {"lite.sub.client.max.event.cnt", AttributeKind::kNumber, {}, false}};
 
-std::optional<int64_t> NumberOfAttribute(std::string_view value);
 bool CanBe(const KnownAttribute& attribute, std::string_view value);
 // Such as "a number", for the message about a value that CanBe refuses.
 std::string DescribeValues(const KnownAttribute& attribute);

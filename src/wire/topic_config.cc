@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_integer.h"
 #include "wire/json_bean.h"
 
 namespace rmq::wire {
@@ -26,8 +26,9 @@ std::vector<std::string_view> SplitWords(std::string_view text) {
 }
 
 bool ParseInt(std::string_view text, int32_t& into) {
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), into);
-  return error == std::errc{} && stop == text.data() + text.size();
+  const auto value = ParseInteger<int32_t>(text);
+  into = value.value_or(into);
+  return value.has_value();
 }
 
 bool HasAttribute(const TopicConfig& topic, std::string_view name, std::string_view value) {

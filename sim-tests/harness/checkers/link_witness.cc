@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_integer.h"
 #include "wire/json_bean.h"
 
 namespace rmq::simtest {
@@ -17,11 +17,8 @@ constexpr size_t kSizesOfAFrame = 8;
 // Fetches are too many to be parsed whole. `key` has its quotes and its colon.
 int64_t NumberIn(std::string_view header, std::string_view key) {
   const size_t at = header.find(key);
-  int64_t number = 0;
-  if (at == std::string_view::npos) return number;
-  const std::string_view text = header.substr(at + key.size());
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  if (at == std::string_view::npos) return 0;
+  return ParseLeadingInteger(header.substr(at + key.size())).value_or(0);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 #include "harness/checkers/message_names.h"
 
-#include <charconv>
+#include "base/parse_integer.h"
 
 namespace rmq::simtest {
 namespace {
@@ -15,13 +15,9 @@ std::optional<MessageNames::Parts> MessageNames::Split(std::string_view name) co
   if (hash == name.npos || hash + 1 == name.size() || name[hash + 1] == '0') {
     if (!name.ends_with("#0")) return std::nullopt;  // One text for each number.
   }
-  Parts parts{.prefix = name.substr(0, hash)};
-  const char* end = name.data() + name.size();
-  const auto parsed = std::from_chars(name.data() + hash + 1, end, parts.n);
-  if (parsed.ec != std::errc{} || parsed.ptr != end || parts.n > size() + kMaxAhead) {
-    return std::nullopt;
-  }
-  return parts;
+  const auto n = ParseInteger<decltype(Parts::n)>(name.substr(hash + 1));
+  if (!n.has_value() || *n > size() + kMaxAhead) return std::nullopt;
+  return Parts{.prefix = name.substr(0, hash), .n = *n};
 }
 
 std::optional<MessageNames::Number> MessageNames::Find(std::string_view name) const {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/parse_integer.h"
 #include "harness/retry.h"
-#include "wire/from_chars.h"
 #include "wire/name_rules.h"
 
 namespace rmq::simtest {
@@ -23,7 +23,7 @@ std::optional<MessageQueue> HomeOf(const client::MessageExt& message) {
       .queue_id = -1};
   const std::string_view queue_id =
       message.properties.Find(wire::kPropertyRealQueueId).value_or("");
-  wire::FromChars(queue_id.data(), queue_id.data() + queue_id.size(), home.queue_id);
+  home.queue_id = ParseLeadingInteger<int32_t>(queue_id).value_or(home.queue_id);
   return home;
 }
 

@@ -1,8 +1,8 @@
 #include "harness/model/model.h"
 
-#include <charconv>
 #include <utility>
 
+#include "base/parse_integer.h"
 #include "harness/model/availability_rule.h"
 #include "harness/model/lease_rule.h"
 #include "harness/model/lock_rule.h"
@@ -38,10 +38,7 @@ std::string TextField(const wire::RemotingCommand& command, std::string_view nam
 }
 
 int64_t NumberField(const wire::RemotingCommand& command, std::string_view name) {
-  const std::string_view text = command.ext_fields.Find(name).value_or("");
-  int64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return ParseLeadingInteger(command.ext_fields.Find(name).value_or("")).value_or(0);
 }
 
 Model::Model(Cluster& cluster) : TraceRelay(cluster.sim().scheduler()), cluster_(cluster) {

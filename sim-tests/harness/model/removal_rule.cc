@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <ranges>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "wire/admin_headers.h"
 #include "wire/json_bean.h"
@@ -20,8 +20,7 @@ namespace {
 
 // "12s", or a number of `unit`.
 nanoseconds TimeOfAttribute(std::string_view text, nanoseconds unit) {
-  int32_t count = 0;
-  std::from_chars(text.data(), text.data() + text.size(), count);
+  const int32_t count = ParseLeadingInteger<int32_t>(text).value_or(0);
   if (count <= 0 || count > 100'000) return nanoseconds::max();
   if (text.ends_with('s')) unit = seconds(1);
   if (text.ends_with('m')) unit = minutes(1);

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_integer.h"
 #include "sim/machine.h"
 #include "store/timer/timer_record.h"
 #include "wire/message_properties.h"
@@ -20,9 +20,8 @@ namespace {
 std::optional<int64_t> TimeProperty(std::string_view properties, std::string_view name) {
   constexpr int64_t kLargestTime = int64_t{1} << 42;
   const std::string_view text = wire::PropertiesView(properties).Find(name).value_or("");
-  int64_t number = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || number < 0 || number > kLargestTime) return std::nullopt;
+  const int64_t number = ParseLeadingInteger(text).value_or(-1);
+  if (number < 0 || number > kLargestTime) return std::nullopt;
   return number;
 }
 

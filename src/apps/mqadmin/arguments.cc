@@ -3,12 +3,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "apps/flags.h"
 #include "apps/mqadmin/text.h"
 #include "apps/mqadmin/times.h"
 #include "base/endpoint.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::mqadmin {
@@ -115,10 +115,8 @@ Result<Arguments::Value> Arguments::Check(const Option& option, std::string_view
     case kCount:
     case kNumber: {
       const int64_t most = option.takes == kCount ? INT32_MAX : INT64_MAX;
-      const auto [end, fault] =
-          std::from_chars(text.data(), text.data() + text.size(), value.number);
-      if (fault != std::errc() || end != text.data() + text.size() || value.number < 0 ||
-          value.number > most) {
+      value.number = ParseInteger(text).value_or(-1);
+      if (value.number < 0 || value.number > most) {
         return wanted(fmt::format("a number from 0 to {}", most));
       }
       break;

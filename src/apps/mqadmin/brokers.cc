@@ -4,6 +4,7 @@
 
 #include "apps/mqadmin/ha_verdict.h"
 #include "apps/mqadmin/lookups.h"
+#include "base/parse_integer.h"
 #include "client/admin/admin_call.h"
 #include "client/admin/group_tables.h"
 #include "wire/disk_usage.h"
@@ -18,10 +19,8 @@ namespace {
 using client::TextMap;
 
 // The number that a value of a broker's status begins with; 0 if there is none.
-template <typename Number>
-Number Leading(TextMap& status, const std::string& key) {
-  const std::string& text = status[key];
-  Number number = 0;
+double LeadingDouble(const std::string& text) {
+  double number = 0;
   wire::FromChars(text.data(), text.data() + text.size(), number);
   return number;
 }
@@ -35,8 +34,10 @@ auto FetchStatuses(Context& ctx, Session& s, const Brokers& brokers) {
 // `status` is empty for a broker that has not answered.
 void ShowBroker(Session& s, const BrokerNode& broker, TextMap status) {
   const bool answers = !status.empty();
-  const auto count = [&](const std::string& key) { return Leading<int64_t>(status, key); };
-  const auto rate = [&](const std::string& key) { return Leading<double>(status, key); };
+  const auto count = [&](const std::string& key) {
+    return ParseLeadingInteger(status[key]).value_or(0);
+  };
+  const auto rate = [&](const std::string& key) { return LeadingDouble(status[key]); };
   const auto between = [&](const std::string& kind, const char* from, const char* to) {
     return count(kind + to) - count(kind + from);
   };

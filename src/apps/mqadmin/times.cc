@@ -2,21 +2,19 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cstdlib>
 
 #include "apps/mqadmin/text.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::mqadmin {
 namespace {
 
 std::optional<int64_t> Digits(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (fault != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
-  return number;
+  const auto number = ParseInteger(text);
+  return number >= 0 ? number : std::nullopt;
 }
 
 // From September 2001 to the year 2286.
@@ -94,13 +92,11 @@ std::optional<std::string> WhyNotMilliseconds(const runtime::Clock& clock, std::
 
 std::optional<milliseconds> ParsePeriod(std::string_view text) {
   if (text == "0") return milliseconds(0);
-  uint32_t count = 0;
-  const char* const end = text.data() + text.size();
-  const auto [unit, fault] = std::from_chars(text.data(), end, count);
-  if (fault != std::errc() || end - unit != 1) return std::nullopt;
+  const auto count = TakeInteger<uint32_t>(text);
+  if (!count.has_value() || text.size() != 1) return std::nullopt;
   for (const auto& [letter, length] :
        {std::pair('s', 1), std::pair('m', 60), std::pair('h', 3600), std::pair('d', 24 * 3600)}) {
-    if (*unit == letter) return seconds(int64_t{count} * length);
+    if (text.front() == letter) return seconds(int64_t{*count} * length);
   }
   return std::nullopt;
 }

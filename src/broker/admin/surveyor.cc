@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
+#include "base/parse_integer.h"
 #include "broker/admin/store_times.h"
 #include "broker/consume/light_backlogs.h"
 #include "broker/members/differences.h"
 #include "broker/tables/backlog.h"
-#include "wire/from_chars.h"
 #include "wire/light_queues.h"
 #include "wire/name_rules.h"
 
@@ -335,10 +335,8 @@ void Surveyor::NoteTime(const Wanted& wanted, int64_t time) {
 }
 
 wire::BrokerSurvey Surveyor::Changes(std::string_view since) const {
-  int64_t after = -1;
-  if (since.starts_with(life_)) {
-    wire::FromChars(since.data() + life_.size(), since.data() + since.size(), after);
-  }
+  const int64_t after =
+      since.starts_with(life_) ? ParseLeadingInteger(since.substr(life_.size())).value_or(-1) : -1;
   const BrokerConfig& config = self_.config;
   wire::BrokerSurvey survey{.version = fmt::format("{}{}", life_, number_),
                             .whole = after < forgotten_in_ || after > number_,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
 #include "broker/config/attributes.h"
@@ -78,7 +79,7 @@ Result<void> CheckTimes(const BrokerConfig& config, const wire::TopicConfig* bef
   }
   const auto expiration = topic.attributes.find(std::string(wire::kAttributeLiteExpiration));
   if (expiration == topic.attributes.end() || !wire::IsLiteParent(topic.attributes)) return {};
-  const int64_t count = wire::NumberOfAttribute(expiration->second).value_or(0);
+  const int64_t count = ParseInteger(expiration->second).value_or(0);
   if (count >= -1 && count <= wire::kLongestLiteExpirationMinutes) return {};
   return Fail(ErrorCode::kInvalidArgument,
               fmt::format("topic {}: lite.topic.expiration={}: must be -1 to {} minutes",

@@ -10,9 +10,9 @@
 #include "access/response_proof.h"
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "broker/catalog/catalog_peers.h"
 #include "wire/base64.h"
-#include "wire/from_chars.h"
 
 namespace rmq::broker {
 namespace {
@@ -185,8 +185,8 @@ void CatalogServer::LeaveOutChangedTopics(const Request& request,
   RMQ_ASSERT(keeps());
   const auto digits = request.command().ext_fields.Find(wire::kUnlessChangedAfterField);
   if (!digits.has_value()) return;
-  int64_t stamp = 0;  // If the field is no number, every known change counts as later.
-  static_cast<void>(wire::FromChars(digits->data(), digits->data() + digits->size(), stamp));
+  // If the field is no number, every known change counts as later.
+  const int64_t stamp = ParseLeadingInteger(*digits).value_or(0);
   const std::vector<CatalogEntry> members = table_.List("", wire::kMemberEntry);
   std::erase_if(entries, [&](const CatalogEntry& copy) {
     const auto has_changed_it = [&](const CatalogEntry& member) {

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "access/server_signature.h"
+#include "base/parse_integer.h"
 #include "broker/cluster/java_tables.h"
 #include "broker/cluster/peers.h"
 #include "broker/tables/saved_changes.h"
@@ -21,7 +22,6 @@
 #include "runtime/log_event.h"
 #include "wire/admin_headers.h"
 #include "wire/controller_bodies.h"
-#include "wire/from_chars.h"
 #include "wire/namesrv_headers.h"
 #include "wire/route_data.h"
 
@@ -45,9 +45,7 @@ std::vector<raft::Peer> PeersOf(const BrokerConfig& config) {
 
 // 0 for what is negative or no number.
 int64_t ParseCount(std::string_view text) {
-  int64_t value = 0;
-  wire::FromChars(text.data(), text.data() + text.size(), value);
-  return std::max<int64_t>(value, 0);
+  return std::max<int64_t>(ParseLeadingInteger(text).value_or(0), 0);
 }
 
 // The same whoever else is a member. Apache's DLedger makes 3 of "n2", too.

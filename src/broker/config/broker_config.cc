@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "config/address_faults.h"
 #include "wire/shared_settings.h"
@@ -65,11 +65,8 @@ namespace {
 Result<std::vector<int>> HoursOf(std::string_view text) {
   std::vector<int> hours;
   while (!text.empty()) {
-    const std::string_view part = TakePart(text, ';');
-    const char* const end = part.data() + part.size();
-    int hour = -1;
-    const auto [rest, error] = std::from_chars(part.data(), end, hour);
-    if (error != std::errc{} || rest != end || hour < 0 || hour > 23) {
+    const int hour = ParseInteger<int>(TakePart(text, ';')).value_or(-1);
+    if (hour < 0 || hour > 23) {
       return Fail(ErrorCode::kInvalidArgument, "must be hours from 0 to 23, separated by ;");
     }
     hours.push_back(hour);

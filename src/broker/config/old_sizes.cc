@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
+
+#include "base/parse_integer.h"
 
 namespace rmq::broker {
 namespace {
@@ -62,10 +63,8 @@ Result<void> TakeOldSizes(Context& ctx, runtime::Runtime& runtime, const BrokerC
         schema.Find(key.name_now)->origin != config::ConfigOrigin::kDefault) {
       continue;
     }
-    int32_t value = 0;  // No file has this size.
-    const char* const end = key.text.data() + key.text.size();
-    const char* const digits = key.text.data() + (key.text.starts_with('+') ? 1 : 0);
-    if (std::from_chars(digits, end, value).ptr != end) value = 0;
+    const auto digits = std::string_view(key.text).substr(key.text.starts_with('+') ? 1 : 0);
+    const int32_t value = ParseInteger<int32_t>(digits).value_or(0);  // No file has the size 0.
     const int64_t size = (int64_t{value} + key.unit - 1) / key.unit * key.unit;
     const auto found = SizeOfFirst(ctx, runtime.files(), key.path, key.depth);
     if (found == static_cast<uint64_t>(size)) {

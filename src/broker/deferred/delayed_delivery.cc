@@ -6,12 +6,12 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "base/sim_assert.h"
 #include "broker/intake/timed_message.h"
 #include "broker/intake/waiting_message.h"
 #include "broker/tables/delivery_progress.h"
 #include "runtime/log_event.h"
-#include "wire/from_chars.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -294,7 +294,7 @@ Result<milliseconds> DelayedDelivery::PromisedDelay(Context& ctx, const Level& l
                                                     const wire::StoredMessage& waiting) {
   int64_t ms = 0;
   if (const auto text = wire::PropertiesView(waiting.properties).Find(kPropertyDelayLevelMs)) {
-    wire::FromChars(text->data(), text->data() + text->size(), ms);
+    ms = ParseLeadingInteger(*text).value_or(0);
   } else {
     RMQ_TRY(const store::ConsumeQueueUnit unit,
             store_.UnitAt(ctx, wire::kScheduleTopic, level.number - 1, waiting.queue_offset));

@@ -7,13 +7,13 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "base/sim_assert.h"
 #include "broker/common/wait_until_readable.h"
 #include "broker/deferred/later_copy.h"
 #include "broker/intake/waiting_message.h"
 #include "broker/stats/storage_labels.h"
 #include "runtime/log_event.h"
-#include "wire/from_chars.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -29,12 +29,6 @@ namespace {
 constexpr seconds kPauseAfterFailure{1};
 // How late a wall clock that was set forward is noticed.
 constexpr milliseconds kLongestSleep{1000};
-
-int64_t TimesIn(std::string_view text) {
-  int64_t number = 0;
-  wire::FromChars(text.data(), text.data() + text.size(), number);
-  return number;
-}
 
 }  // namespace
 
@@ -159,7 +153,8 @@ Result<store::MessageToStore> TimedDelivery::CopyOf(const store::DueTimer& timer
   wire::Properties properties = wire::Properties::Parse(copy.properties);
   if (timer.rolls) {
     const auto times = properties.Find(wire::kPropertyTimerRollTimes).value_or("0");
-    properties.Set(wire::kPropertyTimerRollTimes, fmt::to_string(TimesIn(times) + 1));
+    properties.Set(wire::kPropertyTimerRollTimes,
+                   fmt::to_string(ParseLeadingInteger(times).value_or(0) + 1));
   }
   properties.Set(wire::kPropertyTimerEnqueueMs, fmt::to_string(waiting.store_time.ms));
   properties.Set(wire::kPropertyTimerDequeueMs, fmt::to_string(timer.dequeued.ms));

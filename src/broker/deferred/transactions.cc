@@ -6,12 +6,12 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "base/sim_assert.h"
 #include "base/text.h"
 #include "broker/common/wait_until_readable.h"
 #include "broker/intake/timed_message.h"
 #include "broker/intake/waiting_message.h"
-#include "wire/from_chars.h"
 #include "wire/inspection.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
@@ -33,11 +33,7 @@ constexpr milliseconds kLookAtFlush{20};
 std::vector<int64_t> NumbersOf(std::string_view text) {
   std::vector<int64_t> numbers;
   while (!text.empty()) {
-    const std::string_view part = TakePart(text, ',');
-    int64_t number = 0;
-    const char* const end = part.data() + part.size();
-    const auto [rest, error] = wire::FromChars(part.data(), end, number);
-    if (error == std::errc{} && rest == end) numbers.push_back(number);
+    if (const auto number = ParseInteger(TakePart(text, ','))) numbers.push_back(*number);
   }
   return numbers;
 }

@@ -9,10 +9,10 @@
 #include "access/server_signature.h"
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "broker/common/answers.h"
 #include "broker/common/wait_until_readable.h"
 #include "broker/guard/rights.h"
-#include "wire/from_chars.h"
 #include "wire/message.h"
 #include "wire/message_id.h"
 
@@ -34,10 +34,7 @@ CommitLogOffset NamedOffset(const RequestRule& rule, const wire::ExtFields& fiel
     return id.has_value() ? id->physical_offset : CommitLogOffset{-1};
   }
   const std::string_view digits = fields.Find(rule.offset_field).value_or("");
-  const char* const end = digits.data() + digits.size();
-  int64_t offset = -1;
-  const bool is_number = wire::FromChars(digits.data(), end, offset).ptr == end;
-  return CommitLogOffset{is_number ? offset : -1};
+  return CommitLogOffset{ParseInteger(digits).value_or(-1)};
 }
 
 // The group for which `request` consumes; empty if its header names none.

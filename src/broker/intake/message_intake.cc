@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "broker/intake/timed_message.h"
 #include "broker/intake/waiting_message.h"
-#include "wire/from_chars.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
@@ -22,9 +22,7 @@ int32_t DelayLevelOf(std::string_view properties) {
   // Most messages have none: one search is cheaper than to take the properties apart.
   if (properties.find(wire::kPropertyDelayTimeLevel) == properties.npos) return 0;
   const auto text = wire::PropertiesView(properties).Find(wire::kPropertyDelayTimeLevel);
-  int32_t level = 0;
-  if (text.has_value()) wire::FromChars(text->data(), text->data() + text->size(), level);
-  return std::max(level, 0);
+  return std::max(ParseLeadingInteger<int32_t>(text.value_or("")).value_or(0), 0);
 }
 
 // False: the message is not in the log.

@@ -2,11 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <system_error>
-
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "broker/intake/waiting_message.h"
-#include "wire/from_chars.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 #include "wire/recall_handle.h"
@@ -17,11 +15,9 @@ namespace {
 constexpr int64_t kLongestMs = int64_t{100} * 365 * 24 * 3600 * 1000;
 
 Result<int64_t> ParseMs(std::string_view name, std::string_view text) {
-  int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [rest, error] = wire::FromChars(text.data(), end, number);
+  const int64_t number = ParseInteger(text).value_or(INT64_MAX);
   const int64_t unit = name == wire::kPropertyTimerDelaySec ? 1000 : 1;
-  if (error != std::errc() || rest != end || number > kLongestMs || number < -kLongestMs) {
+  if (number > kLongestMs || number < -kLongestMs) {
     return Fail(ErrorCode::kInvalidArgument, fmt::format("{}={}: no such time", name, text));
   }
   return number * unit;

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "wire/from_chars.h"
+#include "base/parse_integer.h"
 #include "wire/message_properties.h"
 
 namespace rmq::broker {
@@ -36,10 +36,8 @@ Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpo
   const wire::PropertiesView properties(waiting.properties);
   const std::string_view topic = properties.Find(wire::kPropertyRealTopic).value_or("");
   const std::string_view queue = properties.Find(wire::kPropertyRealQueueId).value_or("");
-  int32_t queue_id = -1;
-  const char* const end = queue.data() + queue.size();
-  const auto [rest, error] = wire::FromChars(queue.data(), end, queue_id);
-  if (topic.empty() || error != std::errc{} || rest != end || queue_id < 0) {
+  const int32_t queue_id = ParseInteger<int32_t>(queue).value_or(-1);
+  if (topic.empty() || queue_id < 0) {
     return Fail(ErrorCode::kCorruption,
                 fmt::format("the message at {} of {} names no queue to go to",
                             waiting.physical_offset.value, waiting.topic));

@@ -8,13 +8,13 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "base/sim_assert.h"
 #include "broker/intake/timed_message.h"
 #include "broker/intake/waiting_message.h"
 #include "broker/produce/same_message.h"
 #include "store/first_behind.h"
 #include "wire/checksum.h"
-#include "wire/from_chars.h"
 #include "wire/message_properties.h"
 
 namespace rmq::broker {
@@ -350,7 +350,7 @@ Result<bool> Deduplicator::TakeAnswerOf(Context& ctx, CommitLogOffset at, TakenS
   if (stored.topic != taken.send->header.topic) {
     const std::string_view queue =
         wire::PropertiesView(stored.properties).Find(wire::kPropertyRealQueueId).value_or("");
-    wire::FromChars(queue.data(), queue.data() + queue.size(), taken.send->header.queue_id);
+    taken.send->header.queue_id = ParseLeadingInteger<int32_t>(queue).value_or(stored.queue_id);
   }
   taken.recall_handle = run.NewText() = RecallHandleOf(
       {.topic = std::string(stored.topic), .properties = std::string(stored.properties)},

@@ -6,12 +6,12 @@
 #include <optional>
 
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "broker/config/message_type.h"
 #include "broker/deferred/transactions.h"
 #include "broker/intake/sent_again.h"
 #include "broker/intake/timed_message.h"
 #include "broker/produce/retry_processor.h"
-#include "wire/from_chars.h"
 #include "wire/message_batch.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"
@@ -45,14 +45,6 @@ size_t MostStoredPropertiesSize(std::string_view sent, std::string_view brokers)
   return sent.size() + 1 + brokers.size();
 }
 
-std::optional<int64_t> NumberOf(std::string_view text) {
-  int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = wire::FromChars(text.data(), end, number);
-  if (error != std::errc{} || stop != end) return std::nullopt;
-  return number;
-}
-
 // BROKER-93: the queue of a message with a priority, the greatest being the last queue's. One that
 // is also ordered, timed or of a transaction has none, as in Java.
 std::optional<int32_t> QueueByPriority(std::string_view properties,
@@ -61,7 +53,7 @@ std::optional<int32_t> QueueByPriority(std::string_view properties,
   const wire::PropertiesView view(properties);
   const auto text = view.Find(wire::kPropertyPriority);
   if (!text.has_value()) return std::nullopt;
-  const auto priority = NumberOf(*text);
+  const auto priority = ParseInteger(*text);
   if (!priority.has_value() || *priority < 0) return std::nullopt;
   if (AsksForDelay(view) || view.Find(wire::kPropertyShardingKey).has_value()) return std::nullopt;
   return static_cast<int32_t>(

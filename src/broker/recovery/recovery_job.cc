@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "broker/intake/waiting_message.h"
 #include "store/replicated_log.h"
-#include "wire/from_chars.h"
 #include "wire/message_properties.h"
 #include "wire/table_rules.h"
 
@@ -33,10 +33,9 @@ std::optional<RecoveredFrom> SourceOfCopy(const wire::StoredMessage& message, st
   if (TakePart(text, ':') != id) return std::nullopt;
   RecoveredFrom source;
   for (int64_t* number : {&source.offset.value, &source.queue_offset.value}) {
-    const std::string_view part = TakePart(text, ':');
-    if (wire::FromChars(part.data(), part.data() + part.size(), *number).ec != std::errc{}) {
-      return std::nullopt;
-    }
+    const auto parsed = ParseLeadingInteger(TakePart(text, ':'));
+    if (!parsed.has_value()) return std::nullopt;
+    *number = *parsed;
   }
   return source;
 }

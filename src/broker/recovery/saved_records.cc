@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "broker/intake/waiting_message.h"
 #include "broker/tables/saved_changes.h"
 #include "broker/tables/topics.h"
 #include "store/timer/timer_record.h"
-#include "wire/from_chars.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
 
@@ -23,10 +23,7 @@ void SavedRecords::Learn(const wire::StoredMessage& record) {
   if (record.topic == store::kMetadataTopic) return LearnTopics(AsText(record.body));
   if (record.topic == wire::kTransOpHalfTopic) {
     for (std::string_view list = AsText(record.body); !list.empty();) {
-      const std::string_view part = TakePart(list, ',');
-      int64_t half = 0;
-      const auto parsed = wire::FromChars(part.data(), part.data() + part.size(), half);
-      if (parsed.ec == std::errc{}) ended_halves_.insert(half);
+      if (const auto half = ParseLeadingInteger(TakePart(list, ','))) ended_halves_.insert(*half);
     }
     return;
   }

@@ -7,13 +7,13 @@
 #include <set>
 #include <utility>
 
+#include "base/parse_integer.h"
 #include "broker/catalog/entries.h"
 #include "broker/cluster/replication.h"
 #include "broker/deferred/later_copy.h"
 #include "broker/intake/timed_message.h"
 #include "broker/intake/waiting_message.h"
 #include "store/timer/timer_record.h"
-#include "wire/from_chars.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
@@ -275,9 +275,9 @@ WallTime SavedRecovery::DueTimeOf(const wire::StoredMessage& waiting) const {
     const auto timer = store::ParseTimerRecord(waiting.properties);
     return WallTime{timer.has_value() ? timer->out.ms + config.timer_precision_ms : 0};
   }
-  const std::string_view promised = SavedProperty(waiting, kPropertyDelayLevelMs);
-  int64_t ms = 0;
-  if (wire::FromChars(promised.data(), promised.data() + promised.size(), ms).ec != std::errc{}) {
+  const auto promised = ParseLeadingInteger(SavedProperty(waiting, kPropertyDelayLevelMs));
+  int64_t ms = promised.value_or(0);
+  if (!promised.has_value()) {
     const auto levels = wire::ParseDelayLevels(config.message_delay_level);
     if (levels.has_value() && waiting.queue_id >= 0 && waiting.queue_id < std::ssize(*levels)) {
       ms = (*levels)[static_cast<size_t>(waiting.queue_id)].count();

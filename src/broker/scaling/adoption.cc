@@ -7,12 +7,12 @@
 #include <set>
 #include <tuple>
 
+#include "base/parse_integer.h"
 #include "broker/consume/offset_values.h"
 #include "broker/deferred/later_copy.h"
 #include "broker/intake/timed_message.h"
 #include "store/timer/timer_record.h"
 #include "wire/base64.h"
-#include "wire/from_chars.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
@@ -99,8 +99,7 @@ Result<store::MessageToStore> Adoption::CopyOf(const wire::StoredMessage& origin
 
   wire::Properties properties = wire::Properties::Parse(copy.properties);
   const std::string_view moved = properties.Find(store::kPropertyMovedTimes).value_or("0");
-  int32_t times = 0;
-  wire::FromChars(moved.data(), moved.data() + moved.size(), times);
+  const int32_t times = ParseLeadingInteger<int32_t>(moved).value_or(0);
   properties.Set(store::kPropertyMovedTimes, fmt::to_string(int64_t{times} + 1));
   copy.properties = properties.ToString();
   if (waits) HideAgainUntil(copy, WallTime{due_ms}, self_.config);

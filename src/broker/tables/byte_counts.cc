@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <utility>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 
 namespace rmq::broker {
@@ -45,10 +45,7 @@ void JoinCheapestPortions(ByteCounts::Portions& portions, const ByteCounts::Hori
 
 // -1 if the text up to the next colon is no number.
 int64_t TakePortionNumber(std::string_view& text) {
-  const std::string_view digits = TakePart(text, ':');
-  const char* const end = digits.data() + digits.size();
-  int64_t number = -1;
-  return std::from_chars(digits.data(), end, number).ptr == end ? number : -1;
+  return ParseInteger(TakePart(text, ':')).value_or(-1);
 }
 
 }  // namespace

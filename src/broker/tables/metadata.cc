@@ -8,11 +8,11 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "base/sim_assert.h"
 #include "base/text.h"
 #include "runtime/log_event.h"
 #include "store/replicated_log.h"
-#include "wire/from_chars.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -343,9 +343,7 @@ Bytes Metadata::TakeSnapshot(Context& ctx) const {
 
 Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) {
   RMQ_ASSERT(!log_.is_master());
-  const std::string_view id_text = TakePart(snapshot, '\n');
-  int64_t id = 0;
-  wire::FromChars(id_text.data(), id_text.data() + id_text.size(), id);
+  const int64_t id = ParseLeadingInteger(TakePart(snapshot, '\n')).value_or(0);
   log_.ChangedOutsideLog();
   const int64_t while_saving = log_.state_id();
   std::map<std::string_view, std::string_view> lines;  // by table

@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
-#include "wire/from_chars.h"
 
 namespace rmq::broker {
 namespace {
@@ -66,9 +66,8 @@ Result<void> ReadLeases(std::string_view text, const std::function<void(const Le
     std::array<int64_t, 9> numbers{};
     bool good = true;
     for (int64_t& number : numbers) {
-      const std::string_view part = TakePart(rest, ' ');
-      const auto [stop, error] = wire::FromChars(part.data(), part.data() + part.size(), number);
-      good &= error == std::errc() && number > -kLargest && number < kLargest;
+      number = ParseLeadingInteger(TakePart(rest, ' ')).value_or(kLargest);
+      good &= number > -kLargest && number < kLargest;
     }
     const auto [offset, count, pop_time, age, due, deliveries, holder, group, attempt] = numbers;
     if (!good || offset < 0 || count < 1 || count > kLongestLeaseRun) {

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
+#include "base/parse_integer.h"
 
 namespace rmq::store {
 namespace {
@@ -17,10 +17,7 @@ std::string OffsetFileName(int64_t offset) {
 
 std::optional<int64_t> ParseOffsetFileName(std::string_view name) {
   if (name.size() != kDigits || name.front() == '-') return std::nullopt;
-  int64_t offset = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), offset);
-  if (error != std::errc{} || end != name.data() + name.size()) return std::nullopt;
-  return offset;
+  return ParseInteger(name);
 }
 
 }  // namespace rmq::store

@@ -1,9 +1,9 @@
 #include "store/queue/dispatch.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "base/parse_integer.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -20,8 +20,7 @@ int64_t TagsCodeOf(const wire::StoredMessage& message,
   const wire::PropertiesView view(message.properties);
   if (message.topic == wire::kScheduleTopic && !delay_levels.empty()) {
     const std::optional<std::string_view> text = view.Find(wire::kPropertyDelayTimeLevel);
-    int32_t level = 0;
-    if (text.has_value()) std::from_chars(text->data(), text->data() + text->size(), level);
+    const int32_t level = ParseLeadingInteger<int32_t>(text.value_or("")).value_or(0);
     if (level > 0) {
       const size_t index = std::min(static_cast<size_t>(level), delay_levels.size()) - 1;
       return message.store_time.ms + delay_levels[index].count();

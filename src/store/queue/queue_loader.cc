@@ -4,14 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstddef>
 #include <optional>
 #include <string_view>
-#include <system_error>
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/parse_integer.h"
 #include "store/files/concurrently.h"
 #include "store/files/file_name.h"
 #include "store/queue/dispatch.h"
@@ -30,10 +29,8 @@ namespace {
 constexpr int64_t kBlockEntries = 204;
 
 std::optional<int32_t> ParseQueueId(std::string_view name) {
-  int32_t id = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id);
-  if (error != std::errc{} || end != name.data() + name.size() || id < 0) return std::nullopt;
-  return id;
+  const auto id = ParseInteger<int32_t>(name);
+  return id >= 0 ? id : std::nullopt;
 }
 
 // Files that say nothing of a queue any more. A sector that can't be read is as bad as a wrong one.

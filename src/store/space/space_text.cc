@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/assert.h"
-#include "wire/from_chars.h"
+#include "base/parse_integer.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
 
@@ -109,8 +109,7 @@ std::string DescribeWaitingMessage(const wire::StoredMessage& message, WallTime 
       fmt::format("topic {}, offset message id {}", *topic,
                   wire::OffsetMessageId{message.store_host, message.physical_offset}.ToString());
   if (const auto due = properties.Find(wire::kPropertyTimerOutMs)) {
-    int64_t due_ms = 0;
-    wire::FromChars(due->data(), due->data() + due->size(), due_ms);
+    const int64_t due_ms = ParseLeadingInteger(*due).value_or(0);
     if (due_ms > now.ms)
       words += fmt::format(", due in {} minutes", ((due_ms - now.ms) / 60'000) + 1);
   }

@@ -2,9 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <system_error>
-
-#include "wire/from_chars.h"
+#include "base/parse_integer.h"
 #include "wire/message_properties.h"
 
 namespace rmq::store {
@@ -14,15 +12,15 @@ std::optional<TimerRecord> ParseTimerRecord(std::string_view properties) {
   for (const auto [name, value] : wire::PropertiesView(properties)) {
     if (name == wire::kPropertyTimerOutMs) out = value;
     if (name == wire::kPropertyTimerDequeueMs) {
-      wire::FromChars(value.data(), value.data() + value.size(), record.dequeued.ms);
+      record.dequeued.ms = ParseLeadingInteger(value).value_or(record.dequeued.ms);
     }
     if (name == wire::kPropertyRealTopic) record.topic = value;
     if (name == wire::kPropertyUniqKey) record.unique_key = value;
     if (name == wire::kPropertyTimerDelUniqKey) record.recalls = value;
   }
-  const char* const end = out.data() + out.size();
-  const auto [rest, error] = wire::FromChars(out.data(), end, record.out.ms);
-  if (out.empty() || error != std::errc() || rest != end) return std::nullopt;
+  const auto out_ms = ParseInteger(out);
+  if (!out_ms.has_value()) return std::nullopt;
+  record.out.ms = *out_ms;
   return record;
 }
 

@@ -6,10 +6,10 @@
 #include <array>
 #include <utility>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "runtime/replace_file.h"
 #include "store/log/log_scanner.h"
-#include "wire/from_chars.h"
 
 namespace rmq::storectl {
 namespace {
@@ -98,10 +98,9 @@ Result<void> SourceLog::ReadDLedgerCheckpoint(Context& ctx, runtime::FileSystem&
     for (std::string_view text = *read; !text.empty();) {
       std::string_view value = TakePart(text, '\n');
       const std::string_view key = TakePart(value, '=');
-      int64_t number = 0;
-      const auto parsed = wire::FromChars(value.data(), value.data() + value.size(), number);
-      if (parsed.ec != std::errc{}) continue;
-      if (key == "committedIndex") committed_index_ = number;
+      const auto number = ParseLeadingInteger(value);
+      if (!number.has_value()) continue;
+      if (key == "committedIndex") committed_index_ = *number;
       if (key == "endIndex") end_index_ = number;
     }
     if (end_index_.has_value()) break;

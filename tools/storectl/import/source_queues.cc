@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <array>
 
+#include "base/parse_integer.h"
 #include "store/queue/dispatch.h"
 #include "storectl/import/log_files.h"
-#include "wire/from_chars.h"
 
 namespace rmq::storectl {
 namespace {
@@ -69,11 +69,10 @@ Result<SourceQueues> SourceQueues::Load(Context& ctx, runtime::FileSystem& files
     Topic& topic = queues.topics_[name];
     RMQ_TRY(const auto ids, SubdirectoriesOf(ctx, files, fmt::format("{}/{}", path, name)));
     for (const std::string& id : ids) {
-      int32_t queue_id = 0;
-      const auto [rest, error] = wire::FromChars(id.data(), id.data() + id.size(), queue_id);
-      if (error != std::errc{} || rest != id.data() + id.size()) continue;
+      const auto queue_id = ParseInteger<int32_t>(id);
+      if (!queue_id.has_value()) continue;
       RMQ_TRY(queues.LoadQueue(ctx, files, fmt::format("{}/{}/{}", path, name, id), log_begin,
-                               topic, topic.queues[queue_id]));
+                               topic, topic.queues[*queue_id]));
     }
   }
   return queues;

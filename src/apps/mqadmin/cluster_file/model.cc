@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "wire/name_rules.h"
 #include "wire/table_rules.h"
@@ -68,7 +69,7 @@ std::optional<std::map<std::string, int32_t>> ParseOrderConf(std::string_view te
   while (!text.empty()) {
     std::string_view part = TakePart(text, ';');
     const std::string_view broker = TakePart(part, ':');
-    const int64_t count = wire::NumberOfAttribute(part).value_or(-1);
+    const int64_t count = ParseInteger(part).value_or(-1);
     if (broker.empty() || broker.contains(' ') || count < 0 || count > wire::kMaxQueuesOfTopic) {
       return std::nullopt;
     }

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "apps/mqadmin/cluster_file/setting_texts.h"
+#include "base/parse_integer.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "config/limit_lists.h"
@@ -38,7 +39,7 @@ Result<int64_t> ReadNumber(const YamlFile& file, Node node, std::string_view key
   if (key == "perm") most = wire::kPermPriority - 1;
   const int64_t least = key == "retryMaxTimes" ? -1 : 0;  // Java's clients know -1.
   RMQ_TRY(const std::string_view text, file.Text(node, key));
-  const std::optional<int64_t> number = wire::NumberOfAttribute(Trim(text, kSpaceAndTab));
+  const std::optional<int64_t> number = ParseInteger(Trim(text, kSpaceAndTab));
   if (number.has_value() && *number >= least && *number <= most) return *number;
   if (key == "perm") return file.Refuse(node, key, "must be 2 (write), 4 (read) or 6 (both)");
   return file.Refuse(node, key, fmt::format("must be a whole number from {} to {}", least, most));
