@@ -170,11 +170,7 @@ std::string SigningKey::SignText(std::string_view text) {
 }
 
 bool SigningKey::HasSignedText(std::string_view text, std::string_view hex) {
-  std::string upper(hex);
-  for (char& digit : upper) {
-    if (digit >= 'a' && digit <= 'f') digit = static_cast<char>(digit - 'a' + 'A');
-  }
-  return SameSignature(SignText(text), upper);
+  return SameSignature(SignText(text), UpperCase(hex));
 }
 
 Signer SignerFor(const Credentials& credentials) {

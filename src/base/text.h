@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <type_traits>
 
@@ -23,13 +24,18 @@ std::string_view TakePart(std::string_view& list, Separators separators) {
   return part;
 }
 
-// Equal but for the case of ASCII letters.
-inline bool SameIgnoringCase(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  };
-  return std::ranges::equal(a, b, {}, lower, lower);
+// These change only ASCII letters, whatever the locale is.
+constexpr char ToLower(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
+constexpr char ToUpper(char c) {
+  return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+}
+std::string LowerCase(std::string_view text);
+std::string UpperCase(std::string_view text);
+
+// Equal but for the case of ASCII letters.
+bool SameIgnoringCase(std::string_view a, std::string_view b);
 
 // As Java reads a flag: "true" in any case is true, everything else false.
 inline bool IsTrue(std::optional<std::string_view> text) {

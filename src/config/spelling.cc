@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
+
 namespace rmq::config {
 namespace {
 
@@ -29,7 +31,7 @@ std::string LettersOf(std::string_view name) {
   std::string letters;
   for (const char c : name) {
     if (c == '-' || c == '_' || c == '.') continue;
-    letters += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    letters += ToLower(c);
   }
   return letters;
 }

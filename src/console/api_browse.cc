@@ -124,9 +124,7 @@ Found FindByText(Call& call, const std::string& text, const TopicState* topic, M
   const bool like_id = text.size() >= kShortestId &&
                        text.find_first_not_of("0123456789ABCDEFabcdef") == std::string::npos;
   if (like_id) {
-    std::string id = text;
-    for (char& digit : id) digit = digit >= 'a' ? static_cast<char>(digit - 'a' + 'A') : digit;
-    auto messages = find(id, /*uniq_key=*/true);
+    auto messages = find(UpperCase(text), /*uniq_key=*/true);
     if (!messages.empty()) return {"id", std::move(messages)};
   }
   Found found{"key", find(text, /*uniq_key=*/false)};

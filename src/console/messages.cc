@@ -14,15 +14,9 @@ namespace {
 
 constexpr size_t kQueriesAtOnce = 16;
 
-std::string WithLowerAscii(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
 // Unlike string::find, memmem takes linear time for any text.
 bool BodyHas(const client::MessageExt& message, std::string_view lower_part) {
-  const std::string body = WithLowerAscii(message.body.text());
+  const std::string body = LowerCase(message.body.text());
   return memmem(body.data(), body.size(), lower_part.data(), lower_part.size()) != nullptr;
 }
 
@@ -179,7 +173,7 @@ Result<Filter> Filter::From(Input& input) {
 
 Result<Filter> Filter::WithBodyFrom(Input& input) {
   RMQ_TRY(Filter filter, From(input));
-  filter.body_part_ = WithLowerAscii(input.Text("body").value_or(""));
+  filter.body_part_ = LowerCase(input.Text("body").value_or(""));
   return filter;
 }
 

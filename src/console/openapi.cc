@@ -216,8 +216,7 @@ Result<Json> OperationOf(const Route& route, const ShapesByName& named) {
 Result<Json> PathsOfRoutes(const ShapesByName& named) {
   std::map<std::string, Json> by_path;
   for (const Route& route : Routes()) {
-    std::string method(route.method);
-    for (char& letter : method) letter = static_cast<char>(letter - 'A' + 'a');
+    const std::string method = LowerCase(route.method);
     RMQ_TRY(const Json operation, OperationOf(route, named));
     by_path.try_emplace(fmt::format("/{}", route.path), Json::Object({}))
         .first->second.Set(method, operation);

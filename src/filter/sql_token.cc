@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "wire/unicode_escape.h"
 
 namespace rmq::filter {
@@ -15,9 +16,6 @@ bool IsDigit(char c) {
 }
 bool BeginsName(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '$';
-}
-char Upper(char c) {
-  return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
 }
 
 // Whether `text` begins with a date such as 2024-10-15 or 2024/10/15.
@@ -42,7 +40,7 @@ std::unexpected<Error> SqlError(std::string_view condition, size_t at, std::stri
 }
 
 bool SqlToken::IsWord(std::string_view upper_case) const {
-  return kind == SqlToken::Kind::kName && std::ranges::equal(image, upper_case, {}, Upper);
+  return kind == SqlToken::Kind::kName && std::ranges::equal(image, upper_case, {}, ToUpper);
 }
 
 std::string SqlToken::Unquoted() const {
@@ -155,7 +153,7 @@ Result<SqlToken> SqlLexer::Number() {
     ++at_;
     digits();
   }
-  if (at_ < text_.size() && Upper(text_[at_]) == 'E') {
+  if (at_ < text_.size() && ToUpper(text_[at_]) == 'E') {
     size_t exponent = at_ + 1;
     if (exponent < text_.size() && (text_[exponent] == '+' || text_[exponent] == '-')) ++exponent;
     if (exponent < text_.size() && IsDigit(text_[exponent])) {
@@ -170,7 +168,7 @@ Result<SqlToken> SqlLexer::Number() {
                                 "the text '{}'",
                                 text_.substr(begin, at_ - begin)));
   }
-  if (kind == SqlToken::Kind::kWhole && at_ < text_.size() && Upper(text_[at_]) == 'L') ++at_;
+  if (kind == SqlToken::Kind::kWhole && at_ < text_.size() && ToUpper(text_[at_]) == 'L') ++at_;
   return SqlToken{.kind = kind, .image = text_.substr(begin, at_ - begin), .at = begin};
 }
 

@@ -39,14 +39,6 @@ std::string Labels(std::initializer_list<std::pair<std::string_view, std::string
   return text;
 }
 
-std::string LowerCase(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
 void Family::AppendText(std::string_view common_labels, std::string& text) const {
   text += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name_, help_, type_);
   // To Prometheus before 3.0, le="5.0" and le="5" are two series. Apache's have the point.

@@ -21,8 +21,6 @@ std::string Labels(std::initializer_list<std::pair<std::string_view, std::string
 inline std::string_view TrueOrFalse(bool value) {
   return value ? "true" : "false";
 }
-// Apache writes the names of its constants so.
-std::string LowerCase(std::string_view text);
 
 // The series of one name. Each has labels of its own, made by Labels.
 class Family {

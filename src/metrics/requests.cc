@@ -1,5 +1,6 @@
 #include "metrics/requests.h"
 
+#include "base/text.h"
 #include "wire/request_code.h"
 
 namespace rmq::metrics {

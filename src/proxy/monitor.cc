@@ -2,11 +2,12 @@
 
 #include <fmt/format.h>
 
+#include "base/text.h"
+
 namespace rmq::proxy {
 namespace {
 
 using metrics::Labels;
-using metrics::LowerCase;
 
 // "SendMessage" is send_message.
 std::string SnakeCase(std::string_view camel) {

@@ -1,6 +1,7 @@
 #include "wire/header_codec.h"
 
 #include "base/parse_integer.h"
+#include "base/text.h"
 
 namespace rmq::wire {
 namespace {
@@ -10,14 +11,6 @@ bool ParseHeaderInteger(std::string_view text, Integer& into) {
   const auto value = ParseJavaInteger<Integer>(text);
   into = value.value_or(into);
   return value.has_value();
-}
-
-bool EqualsIgnoringCase(std::string_view text, std::string_view lower) {
-  if (text.size() != lower.size()) return false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if ((text[i] | 0x20) != lower[i]) return false;
-  }
-  return true;
 }
 
 }  // namespace
@@ -39,12 +32,12 @@ bool HeaderReader::Parse(std::string_view text, int64_t& into) {
 // say that a message is a batch. Java stores the whole batch as one message, whose body nobody can
 // read.
 bool HeaderReader::Parse(std::string_view text, bool& into) {
-  into = EqualsIgnoringCase(text, "true") || text == "1";
+  into = SameIgnoringCase(text, "true") || text == "1";
   return true;
 }
 
 bool HeaderReader::Parse(std::string_view text, BoundaryType& into) {
-  into = EqualsIgnoringCase(text, "upper") ? BoundaryType::kUpper : BoundaryType::kLower;
+  into = SameIgnoringCase(text, "upper") ? BoundaryType::kUpper : BoundaryType::kLower;
   return true;
 }
 

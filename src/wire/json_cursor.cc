@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "wire/byte_scan.h"
 #include "wire/unicode_escape.h"
 
@@ -43,10 +44,6 @@ char SimpleEscape(char c) {
 size_t FindStringEnd(std::string_view text, size_t at, char quote) {
   const char* const begin = text.data();
   return static_cast<size_t>(FindEither(begin + at, begin + text.size(), quote, '\\') - begin);
-}
-
-char LowerCase(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
 
 }  // namespace
@@ -181,7 +178,7 @@ bool SamePropertyName(std::string_view written, std::string_view name) {
     while (i < written.size() && is_filler(written[i])) ++i;
     while (j < name.size() && is_filler(name[j])) ++j;
     if (i == written.size() || j == name.size()) return i == written.size() && j == name.size();
-    if (LowerCase(written[i++]) != LowerCase(name[j++])) return false;
+    if (ToLower(written[i++]) != ToLower(name[j++])) return false;
   }
 }
 

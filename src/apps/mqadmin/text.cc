@@ -39,12 +39,6 @@ bool SteersBeyondAscii(uint32_t value) {
          (value >= 0x2066 && value <= 0x2069);
 }
 
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
 size_t EditDistance(std::string_view a, std::string_view b) {
   std::vector<size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), size_t{0});
@@ -120,12 +114,12 @@ Result<std::string> FromCharset(std::string_view text, const std::string& charse
 }
 
 std::string DidYouMean(std::string_view wrong, const std::vector<std::string>& known) {
-  const std::string typed = Lower(wrong.substr(0, 256));
+  const std::string typed = LowerCase(wrong.substr(0, 256));
   const size_t most = typed.size() / 3 + 1;
   size_t least = most + 1;
   std::string_view closest;
   for (const std::string& name : known) {
-    const std::string lower = Lower(name);
+    const std::string lower = LowerCase(name);
     size_t distance = EditDistance(typed, lower);
     if (typed.size() >= 4 && lower.contains(typed)) distance = std::min(distance, most);
     if (distance >= least) continue;

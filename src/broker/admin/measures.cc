@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/text.h"
 #include "broker/stats/storage_labels.h"
 #include "wire/mq_version.h"
 
@@ -11,7 +12,6 @@ namespace {
 using metrics::Family;
 using metrics::ForEachInTurns;
 using metrics::Labels;
-using metrics::LowerCase;
 using metrics::TrueOrFalse;
 
 // Adds the members to `counts`, by their labels.
