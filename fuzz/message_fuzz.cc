@@ -10,28 +10,6 @@
 using namespace rmq;
 using namespace rmq::wire;
 
-namespace {
-
-MessageToStore AgainFrom(const StoredMessage& message) {
-  return {.topic = message.topic,
-          .body = message.body,
-          .properties = message.properties,
-          .body_crc = message.body_crc,
-          .queue_id = message.queue_id,
-          .flag = message.flag,
-          .sys_flag = message.sys_flag,
-          .reconsume_times = message.reconsume_times,
-          .queue_offset = message.queue_offset,
-          .physical_offset = message.physical_offset,
-          .prepared_transaction_offset = message.prepared_transaction_offset,
-          .born_time = message.born_time,
-          .store_time = message.store_time,
-          .born_host = message.born_host,
-          .store_host = message.store_host};
-}
-
-}  // namespace
-
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Slice input(reinterpret_cast<const std::byte*>(data), size);
   const auto decoded = DecodeStoredMessage(input);
@@ -51,7 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   // A version 2 message with a short topic is legal, but not what we write.
   if (decoded->version != VersionForTopic(decoded->topic)) return 0;
-  const MessageToStore again = AgainFrom(*decoded);
+  const MessageToStore again = CopyOf(*decoded);
   std::string out(StoredMessageSize(again), '\0');
   EncodeStoredMessage(again, std::as_writable_bytes(std::span(out)));
   RMQ_ASSERT(out == AsText(input.first(decoded->total_size)));

@@ -25,21 +25,8 @@ wire::ReceiptHandle HandleOfPopped(const wire::StoredMessage& record,
 }
 
 std::string EncodeWithProperties(const wire::StoredMessage& record, std::string_view properties) {
-  const wire::MessageToStore copy{.topic = record.topic,
-                                  .body = record.body,
-                                  .properties = properties,
-                                  .body_crc = record.body_crc,
-                                  .queue_id = record.queue_id,
-                                  .flag = record.flag,
-                                  .sys_flag = record.sys_flag,
-                                  .reconsume_times = record.reconsume_times,
-                                  .queue_offset = record.queue_offset,
-                                  .physical_offset = record.physical_offset,
-                                  .prepared_transaction_offset = record.prepared_transaction_offset,
-                                  .born_time = record.born_time,
-                                  .store_time = record.store_time,
-                                  .born_host = record.born_host,
-                                  .store_host = record.store_host};
+  wire::MessageToStore copy = wire::CopyOf(record);
+  copy.properties = properties;
   std::string bytes(wire::StoredMessageSize(copy), '\0');
   wire::EncodeStoredMessage(copy, std::as_writable_bytes(std::span(bytes)));
   return bytes;

@@ -236,6 +236,24 @@ Result<StoredMessage> DecodeStoredMessage(Slice record, DecodeOptions options) {
   return decoded;
 }
 
+MessageToStore CopyOf(const StoredMessage& message) {
+  return {.topic = message.topic,
+          .body = message.body,
+          .properties = message.properties,
+          .body_crc = message.body_crc,
+          .queue_id = message.queue_id,
+          .flag = message.flag,
+          .sys_flag = message.sys_flag,
+          .reconsume_times = message.reconsume_times,
+          .queue_offset = message.queue_offset,
+          .physical_offset = message.physical_offset,
+          .prepared_transaction_offset = message.prepared_transaction_offset,
+          .born_time = message.born_time,
+          .store_time = message.store_time,
+          .born_host = message.born_host,
+          .store_host = message.store_host};
+}
+
 Result<void> CheckStorable(const MessageToStore& message, size_t max_body_size) {
   const auto check = [](std::string_view what, size_t size, size_t max_size) -> Result<void> {
     if (size <= max_size) return {};

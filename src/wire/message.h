@@ -137,6 +137,10 @@ struct MessageToStore {
   bool append_record_checksum = false;
 };
 
+// Returns what encodes to the same fields as `message` has, without room for checksums. It shares
+// the views of `message`.
+MessageToStore CopyOf(const StoredMessage& message);
+
 // MSG-3: version 2 only where version 1 can't hold the topic.
 constexpr MessageVersion VersionForTopic(std::string_view topic) {
   return topic.size() > kMaxTopicSizeV1 ? MessageVersion::kV2 : MessageVersion::kV1;

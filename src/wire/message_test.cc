@@ -394,5 +394,13 @@ RC_GTEST_PROP(MessageCodec, DecodesWhatItEncoded,
   RC_ASSERT(!DecodeStoredMessage(AsBytes(std::string_view(record).substr(0, cut))).has_value());
 }
 
+TEST(StoredMessageCopy, EncodesToTheSameBytes) {
+  const std::string record = V1Record();
+  StoredMessage message = DecodeStoredMessage(AsBytes(record)).value();
+  EXPECT_EQ(Encode(CopyOf(message)), record);
+  message.sys_flag = kCompressedFlag;
+  EXPECT_EQ(CopyOf(message).sys_flag, kCompressedFlag);
+}
+
 }  // namespace
 }  // namespace rmq::wire

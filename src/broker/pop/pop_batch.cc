@@ -33,22 +33,12 @@ Bytes DeliveredCopy(const wire::StoredMessage& message, std::string_view topic, 
   // The client makes a handle from the answer's header then.
   if (text.size() > wire::kMaxPropertiesSize) text = plain.substr(0, wire::kMaxPropertiesSize);
   const int64_t times = int64_t{std::max(message.reconsume_times, 0)} + lease.deliveries - 1;
-  const wire::MessageToStore copy{
-      .topic = topic,
-      .body = message.body,
-      .properties = text,
-      .body_crc = message.body_crc,
-      .queue_id = handle.queue_id,
-      .flag = message.flag,
-      .sys_flag = message.sys_flag,
-      .reconsume_times = static_cast<int32_t>(std::min<int64_t>(times, INT32_MAX)),
-      .queue_offset = QueueOffset{lease.offset},
-      .physical_offset = message.physical_offset,
-      .prepared_transaction_offset = message.prepared_transaction_offset,
-      .born_time = message.born_time,
-      .store_time = message.store_time,
-      .born_host = message.born_host,
-      .store_host = message.store_host};
+  wire::MessageToStore copy = wire::CopyOf(message);
+  copy.topic = topic;
+  copy.properties = text;
+  copy.queue_id = handle.queue_id;
+  copy.queue_offset = QueueOffset{lease.offset};
+  copy.reconsume_times = static_cast<int32_t>(std::min<int64_t>(times, INT32_MAX));
   return Bytes::Make(wire::StoredMessageSize(copy),
                      [&](std::span<std::byte> out) { wire::EncodeStoredMessage(copy, out); });
 }
