@@ -37,4 +37,4 @@ rmq_library(NAME ha
     link_authenticator.cc
   DEPS rmq::raft rmq::store rmq::tls)
 rmq_test(NAME ha_test SRCS epochs_test.cc link_authenticator_test.cc replica_file_test.cc replicas_test.cc
-  saved_records_test.cc DEPS rmq::ha rmq::sim)
+  copy_gap_test.cc saved_records_test.cc DEPS rmq::ha rmq::sim)

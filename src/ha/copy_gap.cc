@@ -48,28 +48,6 @@ Result<LogSample> SampleLog(Context& ctx, store::ReplicatedLog& log, int64_t fro
   return sample;
 }
 
-// The store time of the first message record from `at` on. Unlike a scan, this also sees the
-// records that are not committed. REQUIRES: a record begins at `at`.
-Result<std::optional<WallTime>> ReadFirstStoreTime(Context& ctx, store::ReplicatedLog& log,
-                                                   CommitLogOffset at) {
-  std::string head;
-  while (at + std::ssize(head) < log.written()) {
-    RMQ_TRY(const Bytes part, log.Read(ctx, at + std::ssize(head), wire::kMinStoredMessageSize));
-    head += part.text();
-    if (head.size() < wire::kRecordHeadSize) continue;
-    const Slice bytes = AsBytes(head);
-    RMQ_TRY(const wire::RecordHead record, wire::PeekRecord(bytes));
-    if (record.kind == wire::RecordKind::kBlank) {
-      at = at + int64_t{record.total_size};
-      head.clear();
-    } else if (head.size() >= wire::kMinStoredMessageSize) {
-      const auto sys_flag = LoadBigEndian<int32_t>(&bytes[wire::kSysFlagAt]);
-      return WallTime{LoadBigEndian<int64_t>(&bytes[wire::StoreTimeAt(sys_flag)])};
-    }
-  }
-  return std::nullopt;
-}
-
 int64_t MillisSince(const Node& node, WallTime time) {
   return std::max<int64_t>(node.runtime.clock().WallNow().ms - time.ms, 0);
 }
@@ -108,6 +86,25 @@ std::optional<int64_t> KnownEndOf(const Node& node, const std::string& name) {
   if (replica != node.replicas.all().end()) return replica->second.end.value;
   const auto known = std::ranges::find(node.state.roster, name, &RosterEntry::name);
   return known == node.state.roster.end() ? std::nullopt : SharedEnd(node, known->seen.committed);
+}
+
+Result<std::optional<WallTime>> ReadFirstStoreTime(Context& ctx, store::ReplicatedLog& log,
+                                                   CommitLogOffset at) {
+  std::string head;
+  while (at + std::ssize(head) < log.written()) {
+    RMQ_TRY(const Bytes part, log.Read(ctx, at + std::ssize(head), wire::kStoreTimeHeadSize));
+    head += part.text();
+    if (head.size() < wire::kRecordHeadSize) continue;
+    const Slice bytes = AsBytes(head);
+    RMQ_TRY(const wire::RecordHead record, wire::PeekRecord(bytes));
+    if (record.kind == wire::RecordKind::kBlank) {
+      at = at + int64_t{record.total_size};
+      head.clear();
+    } else if (const std::optional<WallTime> time = wire::PeekStoreTime(bytes)) {
+      return time;
+    }
+  }
+  return std::nullopt;
 }
 
 Result<milliseconds> AgeOfLogFrom(Context& ctx, Node& node, int64_t offset) {

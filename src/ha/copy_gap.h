@@ -18,6 +18,11 @@ namespace rmq::ha {
 // there. Empty: the member has not reported to this master, and no earlier one has noted its end.
 std::optional<int64_t> KnownEndOf(const Node& node, const std::string& name);
 
+// The store time of the first message record from `at` on. Unlike a scan, this also sees the
+// records that are not committed. REQUIRES: a record begins at `at`.
+Result<std::optional<WallTime>> ReadFirstStoreTime(Context& ctx, store::ReplicatedLog& log,
+                                                   CommitLogOffset at);
+
 // How long ago the first record from `offset` on was stored. It is zero if there is none.
 Result<milliseconds> AgeOfLogFrom(Context& ctx, Node& node, int64_t offset);
 

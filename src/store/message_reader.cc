@@ -20,8 +20,6 @@ constexpr size_t kUnitsPerGet = 256;
 constexpr int64_t kWidestGap = 8 << 10;
 // The most that one reader has the disk fetch ahead.
 constexpr int64_t kMostPrefetchedBytes = 4 << 20;
-// Up to the store time, with IPv6 hosts.
-constexpr size_t kTimeHeadSize = 76;
 
 // The first step of filtering.
 bool MayMatch(const MessageFilter* filter, const ConsumeQueueUnit& unit) {
@@ -492,12 +490,13 @@ Result<WallTime> MessageReader::StoreTimeOf(Context& ctx, const ConsumeQueueStor
 
 Result<WallTime> MessageReader::StoreTimeAt(Context& ctx, CommitLogOffset at) {
   RecordReader::Block block;
-  RMQ_TRY(const Bytes head, records_.Read(&ctx, at, kTimeHeadSize, block));
-  if (LoadBigEndian<int64_t>(head.data() + wire::kPhysicalOffsetAt) != at.value) {
+  RMQ_TRY(const Bytes head, records_.Read(&ctx, at, wire::kStoreTimeHeadSize, block));
+  const std::optional<WallTime> time = wire::PeekStoreTime(head.view());
+  if (!time.has_value() ||
+      LoadBigEndian<int64_t>(head.data() + wire::kPhysicalOffsetAt) != at.value) {
     return Fail(ErrorCode::kNotFound, fmt::format("{}: no message", state_.log->Place(at)));
   }
-  const auto sys_flag = LoadBigEndian<int32_t>(head.data() + wire::kSysFlagAt);
-  return WallTime{LoadBigEndian<int64_t>(head.data() + wire::StoreTimeAt(sys_flag))};
+  return *time;
 }
 
 // The first message of `queue` in [from, until) whose time can be told: holes have none, nor have

@@ -156,6 +156,13 @@ Result<RecordHead> PeekRecord(Slice record) {
   return head;
 }
 
+std::optional<WallTime> PeekStoreTime(Slice head) {
+  if (head.size() < kStoreTimeHeadSize) return std::nullopt;
+  if (LoadBigEndian<uint32_t>(head.data() + kMagicAt) == kBlankMagic) return std::nullopt;
+  const auto sys_flag = LoadBigEndian<int32_t>(head.data() + kSysFlagAt);
+  return WallTime{LoadBigEndian<int64_t>(head.data() + StoreTimeAt(sys_flag))};
+}
+
 Result<StoredMessage> DecodeStoredMessage(Slice record, DecodeOptions options) {
   if (record.size() < kMinStoredMessageSize) {
     return Corrupt("{} bytes are no message", record.size());

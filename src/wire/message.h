@@ -18,6 +18,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -113,6 +114,12 @@ struct RecordHead {
 // Reads the first kRecordHeadSize bytes of a record. kCorruption: fewer bytes than that, no magic
 // that we know (zeros: nothing was ever written here), or an impossible size.
 Result<RecordHead> PeekRecord(Slice record);
+
+// This many bytes of a message contain its store time, whatever its hosts are.
+inline constexpr size_t kStoreTimeHeadSize = StoreHostAt(kBornHostV6Flag);
+// Reads the store time from the first bytes of a record, and verifies nothing. It returns nothing
+// for a blank record, or if `head` has fewer than kStoreTimeHeadSize bytes.
+std::optional<WallTime> PeekStoreTime(Slice head);
 
 // What EncodeStoredMessage writes. The version follows from the topic, and the two IPv6 bits of
 // sys_flag from the hosts, whatever they are in `sys_flag`.

@@ -402,5 +402,21 @@ TEST(StoredMessageCopy, EncodesToTheSameBytes) {
   EXPECT_EQ(CopyOf(message).sys_flag, kCompressedFlag);
 }
 
+TEST(PeekStoreTime, NeedsTheWholeHeadOfAMessage) {
+  for (const std::string& record : {V1Record(), V2Record()}) {
+    for (size_t size = 0; size < kStoreTimeHeadSize; ++size) {
+      EXPECT_EQ(PeekStoreTime(AsBytes(record).first(size)), std::nullopt) << size;
+    }
+    EXPECT_EQ(PeekStoreTime(AsBytes(record).first(kStoreTimeHeadSize)), WallTime{0x19200000002});
+  }
+}
+
+// The bytes behind the head of a blank record may be those of a message that was truncated.
+TEST(PeekStoreTime, FindsNoneInABlankRecord) {
+  std::string record = V1Record();
+  EncodeBlankRecord(record.size(), std::as_writable_bytes(std::span(record)));
+  EXPECT_EQ(PeekStoreTime(AsBytes(record)), std::nullopt);
+}
+
 }  // namespace
 }  // namespace rmq::wire
