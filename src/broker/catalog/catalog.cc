@@ -248,7 +248,14 @@ std::map<std::string, wire::TopicConfig> Catalog::TopicsOf(const std::string& br
 // --- what operators see ---
 
 wire::CatalogStatus Catalog::status() const {
-  if (!is_configured() || !self_.role.master()) return {};
+  if (!is_configured()) return {};
+  // CATALOG-16. A former master stays in the routes for a while. If it said `off`, a tool would
+  // conclude that the cluster has no catalog.
+  if (!self_.role.master()) {
+    return {.keeper = self_.config.catalog_broker_name,
+            .reason = "this broker is not a master",
+            .state = std::string(wire::kCatalogUnreachable)};
+  }
   wire::CatalogStatus status{.keeper = self_.config.catalog_broker_name,
                              .reason = server_.keeps() ? "" : follower_.reason(),
                              .state = std::string(follower_.state())};
@@ -263,27 +270,20 @@ wire::CatalogStatus Catalog::status() const {
 }
 
 Answer Catalog::ReadStatus(Request& request) {
-  // CATALOG-16. A former master stays in the routes for a while. If it said `off`, a tool would
-  // conclude that the cluster has no catalog.
-  if (is_configured() && !self_.role.master()) {
-    return request.OkWithJson(wire::CatalogStatus{.keeper = self_.config.catalog_broker_name,
-                                                  .reason = "this broker is not a master",
-                                                  .state = std::string(wire::kCatalogUnreachable)});
-  }
   return request.OkWithJson(status());
 }
 
 void Catalog::Describe(std::map<std::string, std::string>& facts) const {
+  if (!is_configured() || !self_.role.master()) return;
   const wire::CatalogStatus now = status();
-  if (now.state == wire::kCatalogOff) return;
   facts["catalogState"] = now.state;
   facts["catalogKeeper"] = now.keeper;
   if (!now.reason.empty()) facts["catalogReason"] = now.reason;
 }
 
 void Catalog::Measure(metrics::Page& page) const {
+  if (!is_configured() || !self_.role.master()) return;
   const wire::CatalogStatus now = status();
-  if (now.state == wire::kCatalogOff) return;
   page.Gauge("rocketmq_catalog_state",
              "1, with this master's state in the cluster's catalog as a label.")
       .Add(1, metrics::Labels({{"catalog_state", now.state}}));
