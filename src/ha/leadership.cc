@@ -73,7 +73,9 @@ Result<void> Leadership::LeaderLoop(Context& ctx) {
     RMQ_ASSERT(node_.log.committed() >= committed);
     RMQ_TRY(failure_);
     RMQ_TRY(rules_.CheckQuorum(ctx.Now()));
-    if (rules_.WaitsForMember() || followers_are_full_) waited_for_member = ctx.Now();
+    if (rules_.WaitsForMember() || node_.log.disk().followers_are_full()) {
+      waited_for_member = ctx.Now();
+    }
     const nanoseconds stalled = std::min(node_.log.UnconfirmedFor(), ctx.Now() - waited_for_member);
     const nanoseconds reconfiguring = ctx.Now() - node_.reconfiguring_since.value_or(ctx.Now());
     if (std::max(stalled, reconfiguring) > kCommitTimeout) {
@@ -136,8 +138,8 @@ void Leadership::ReviewDisks(Tick now) {
   const raft::Ids heard = HeardWithin(kCommitTimeout, now);
   raft::Ids with_room = heard;
   std::erase_if(with_room, [&](const std::string& id) { return node_.HasFullDisk(id, now); });
-  followers_are_full_ = rules_.CanCommitWith(heard) && !rules_.CanCommitWith(with_room);
-  node_.log.disk().NoteFollowersAreFull(followers_are_full_);
+  node_.log.disk().NoteFollowersAreFull(rules_.CanCommitWith(heard) &&
+                                        !rules_.CanCommitWith(with_room));
 
   const store::SpacePlan plan = node_.log.disk().Plan();
   if (!plan.hands_over) {

@@ -101,7 +101,6 @@ class Leadership {
   LeaderRules& rules_;
   Tick since_;
   int32_t majority_headroom_ = store::kLeastHeadroom;
-  bool followers_are_full_ = false;
   int64_t reviewed_sum_ = 0;     // SumOfHeadrooms at the last review
   Tick hands_over_at_ = kNever;  // because of its disk
   // Since then a follower has been registered at a NameServer, and this leader has not.

@@ -67,6 +67,7 @@ class DiskUse {
   void NoteElections();
   void NoteHeadroomOfMajority(int32_t headroom);
   void NoteFollowersAreFull(bool are_full) { followers_are_full_ = are_full; }
+  [[nodiscard]] bool followers_are_full() const { return followers_are_full_; }
   // REQUIRES: this log is a part of the master's.
   void NoteMastersLog(CommitLogOffset begin, CommitLogOffset end, bool refuses_sends);
 
