@@ -1,5 +1,7 @@
 #include "remoting/outbound_queue.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 
 namespace rmq::remoting {
@@ -31,11 +33,13 @@ void OutboundQueue::Append(Bytes bytes) {
   }
 }
 
-size_t OutboundQueue::Gather(std::span<Slice> into) const {
+size_t OutboundQueue::Gather(std::span<Slice> into, size_t max_bytes) const {
   size_t count = 0;
-  for (size_t i = first_; i < pieces_.size() && count < into.size(); ++i) {
+  for (size_t i = first_; i < pieces_.size() && count < into.size() && max_bytes > 0; ++i) {
     Slice view = pieces_[i].view();
     if (i == first_) view = view.subspan(written_);
+    view = view.first(std::min(view.size(), max_bytes));
+    max_bytes -= view.size();
     if (!view.empty()) into[count++] = view;
   }
   return count;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <vector>
@@ -21,8 +22,8 @@ class OutboundQueue {
   void Appended(size_t count) { bytes_ += count; }
   void Append(Bytes bytes);
 
-  // Fills `into` with what comes first; returns how many slices it took.
-  size_t Gather(std::span<Slice> into) const;
+  // Fills `into` with what comes first, up to `max_bytes`; returns how many slices it took.
+  size_t Gather(std::span<Slice> into, size_t max_bytes = SIZE_MAX) const;
   // The first `count` bytes were written. REQUIRES: count <= bytes().
   void Drop(size_t count);
   // Copies what is left of each shared piece. A piece may keep a far larger block in memory.

@@ -35,6 +35,19 @@ TEST(OutboundQueue, DoesNotCopyALargePiece) {
   EXPECT_EQ(slices[1].data(), large.data());
 }
 
+TEST(OutboundQueue, GathersNoMoreBytesThanItsLimit) {
+  OutboundQueue queue;
+  AppendText(queue, "head");
+  queue.Append(Bytes::Copy(std::string(2000, 'x')));
+  AppendText(queue, "tail");
+  queue.Drop(1);
+  std::array<Slice, 4> slices;
+  EXPECT_EQ(queue.Gather(slices, 3), 1U);
+  ASSERT_EQ(queue.Gather(slices, 5), 2U);
+  EXPECT_EQ(AsText(slices[0]), "ead");
+  EXPECT_EQ(AsText(slices[1]), "xx");
+}
+
 RC_GTEST_PROP(OutboundQueueProperty, GivesTheBytesBackInOrder,
               (const std::vector<uint16_t>& sizes, const std::vector<uint16_t>& drops)) {
   OutboundQueue queue;

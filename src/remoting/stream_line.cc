@@ -25,17 +25,6 @@ bool WouldBlock(const Error& error) {
   return error.code() == ErrorCode::kWouldBlock;
 }
 
-// Shortens `slices` to what one turn may write. A socket takes megabytes in one call.
-std::span<const Slice> WithinOneTurn(std::span<Slice> slices) {
-  size_t room = kWrittenPerTurn;
-  size_t count = 0;
-  for (; count < slices.size() && room > 0; ++count) {
-    slices[count] = slices[count].first(std::min(room, slices[count].size()));
-    room -= slices[count].size();
-  }
-  return slices.first(count);
-}
-
 }  // namespace
 
 StreamLine::StreamLine(runtime::Executor& executor, State state, Owner& owner)
@@ -196,9 +185,9 @@ size_t StreamLine::WriteOnce() {
   OutboundQueue& outbound = state_.outbound;
   if (!write_error_.has_value()) {
     std::array<Slice, kSlicesPerWrite> slices;
-    const size_t count = outbound.Gather(slices);
-    const Result<size_t> written =
-        state_.stream->TryWrite(WithinOneTurn(std::span(slices).first(count)));
+    // A socket would take megabytes in one call.
+    const size_t count = outbound.Gather(slices, kWrittenPerTurn);
+    const Result<size_t> written = state_.stream->TryWrite(std::span(slices).first(count));
     if (written.has_value()) {
       outbound.Drop(*written);
       last_activity_ = executor_.Now();
