@@ -144,12 +144,18 @@ std::string SigningKey::Sign(const wire::RemotingCommand& request) {
   return wire::ToBase64(TextOf(Digest({values.data(), values.size()}, request.body.text())));
 }
 
-bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
-  const fmt::memory_buffer joined = JoinSignedValues(request);
+template <typename Fields>
+bool SigningKey::HasSignedFields(int32_t code, int32_t version, const Fields& fields,
+                                 std::string_view body) const {
+  const fmt::memory_buffer joined = JoinSignedValues(fields, version);
   const std::string_view values(joined.data(), joined.size());
-  return SameSignature(wire::ToBase64(TextOf(Digest(values, request.body.text()))),
-                       request.ext_fields.Find(kSignatureField).value_or("")) &&
-         !BreaksItsBinding(request.code, request.ext_fields, values, request.body.text());
+  return SameSignature(wire::ToBase64(TextOf(Digest(values, body))),
+                       FindField(fields, kSignatureField).value_or("")) &&
+         !BreaksItsBinding(code, fields, values, body);
+}
+
+bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
+  return HasSignedFields(request.code, request.version, request.ext_fields, request.body.text());
 }
 
 bool UserSignatureCheck::Accepts(wire::RequestCode code,
@@ -157,12 +163,8 @@ bool UserSignatureCheck::Accepts(wire::RequestCode code,
   const bool may_be_its_request =
       FindField(fields, kUserField) == name_ || (FindField(fields, wire::kProofField).has_value() &&
                                                  FindField(fields, kProxiedField).has_value());
-  if (!may_be_its_request) return false;
-  const fmt::memory_buffer joined = JoinSignedValues(fields, wire::kOurVersion);
-  const std::string_view values(joined.data(), joined.size());
-  return SameSignature(wire::ToBase64(TextOf(key_.Digest(values, AsText(body)))),
-                       FindField(fields, kSignatureField).value_or("")) &&
-         !BreaksItsBinding(static_cast<int32_t>(code), fields, values, AsText(body));
+  return may_be_its_request &&
+         key_.HasSignedFields(static_cast<int32_t>(code), wire::kOurVersion, fields, AsText(body));
 }
 
 std::string SigningKey::SignText(std::string_view text) {

@@ -44,6 +44,9 @@ class SigningKey {
     void operator()(Pads* pads) const;
   };
   [[nodiscard]] Sha1 Digest(std::string_view first, std::string_view second) const;
+  template <typename Fields>
+  [[nodiscard]] bool HasSignedFields(int32_t code, int32_t version, const Fields& fields,
+                                     std::string_view body) const;
 
   std::unique_ptr<Pads, Free> pads_;
 };
