@@ -28,11 +28,6 @@ KeyValues Keys() {
           {"cleanResourceInterval", "1000"}};
 }
 
-// So that `percent` of the disk are used.
-void SetUse(sim::Disk& disk, uint64_t percent) {
-  disk.SetCapacity(disk.used_bytes() * 100 / percent);
-}
-
 std::map<std::string, std::string> RuntimeInfo(Scenario& town) {
   const auto answer =
       town.client().Call(town.ctx(), town.cluster().broker_address(0),
@@ -65,14 +60,14 @@ SIM_TEST_SEEDS(RetentionScenario, AFullDiskTakesNothingInSilenceAndIsWritableAga
 
   // Nothing has expired, and nothing has to go.
   for (const uint64_t percent : {74, 76, 84}) {
-    SetUse(town.disk(), percent);
+    town.disk().SetUsedPercent(percent);
     town.SleepFor(seconds(20));
     EXPECT_EQ(MinOffset(town, Scenario::Queue()), QueueOffset{0}) << percent;
   }
   EXPECT_THAT(town.CheckContents(), IsEmpty());
 
   // The oldest go, no more than must, and whoever has not read them is named.
-  SetUse(town.disk(), 88);
+  town.disk().SetUsedPercent(88);
   town.SleepFor(seconds(20));
   const QueueOffset min = MinOffset(town, Scenario::Queue());
   EXPECT_GT(min.value, 3);
@@ -167,7 +162,7 @@ SIM_TEST_SEEDS(RetentionScenario, AReaderAtTheMinimumMissesNothingThatIsStillThe
     });
   }
   for (int round = 0; round < 8; ++round) {
-    SetUse(town.disk(), 87);
+    town.disk().SetUsedPercent(87);
     town.SleepFor(milliseconds(400));
     if (sim.seed() % 3 == 0 && round % 3 == 2) {
       town.cluster().KillBroker(0);

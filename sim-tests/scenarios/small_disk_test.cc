@@ -16,10 +16,6 @@ sim::Disk& DiskOf(ReplicaScenario& group, int member) {
   return group.group().machine(member).disk();
 }
 
-void FillTo(ReplicaScenario& group, int member, uint64_t percent) {
-  DiskOf(group, member).SetCapacity(DiskOf(group, member).used_bytes() * 100 / percent);
-}
-
 wire::HaRuntimeInfo StatusOf(Context& ctx, ReplicaScenario& group, int member) {
   return group.group().Status(ctx, group.client(), member).value();
 }
@@ -71,7 +67,7 @@ void ExpectToDeliverOnFullDisks(Context& ctx, sim::Simulation& sim, GroupMode mo
   group.SendMany(master, "m", 300);
   group.SleepFor(seconds(5));
   const int64_t term = group.group().NoteOf(master).term;
-  for (int member = 0; member < size; ++member) FillTo(group, member, 100);
+  for (int member = 0; member < size; ++member) DiskOf(group, member).SetUsedPercent(100);
   group.SleepFor(seconds(25));
   EXPECT_EQ(group.Send(master, "refused"), ResponseCode::kServiceNotAvailable);
   EXPECT_THAT(StatusOf(ctx, group, master).waiting.value_or(""),
@@ -107,7 +103,7 @@ SIM_TEST_SEEDS(SmallDisk, ALeaderRefusesAndStaysWhileItsFollowersAreFull, 3) {
   const int leader = three.Begin();
   three.SendMany(leader, "m", 300);
   const int64_t term = three.group().NoteOf(leader).term;
-  for (const int step : {1, 2}) FillTo(three, (leader + step) % 3, 100);
+  for (const int step : {1, 2}) DiskOf(three, (leader + step) % 3).SetUsedPercent(100);
   three.SleepFor(seconds(25));
   EXPECT_EQ(three.Send(leader, "refused"), ResponseCode::kServiceNotAvailable);
   EXPECT_THAT(StatusOf(ctx, three, leader).waiting.value_or(""), HasSubstr("replicas are full"));
@@ -130,7 +126,7 @@ SIM_TEST_SEEDS(SmallDisk, AFullFollowerForwardsAndItsLeaderNamesItsDisk, 3) {
   const int leader = three.Begin();
   const int full = (leader + 1) % 3;
   three.SendMany(leader, "m", 100);
-  FillTo(three, full, 100);
+  DiskOf(three, full).SetUsedPercent(100);
   three.SleepFor(seconds(15));
   int named = 0;
   for (int i = 0; i < 100; ++i) {
@@ -150,14 +146,14 @@ SIM_TEST(SmallDisk, AFullSlaveDeletesAndCatchesUpOnceItsMasterDeletesEarly) {
   const int master = pair.Begin();
   for (int i = 0; i < 600; ++i) pair.Send(master, Padded("m", 2000));
   pair.SleepFor(seconds(70));
-  FillTo(pair, 1 - master, 93);
+  DiskOf(pair, 1 - master).SetUsedPercent(93);
   pair.SleepFor(seconds(15));
   pair.Send(master, "leaves the slave behind");
   pair.SleepFor(seconds(30));
   ASSERT_TRUE(DiskOf(pair, 1 - master).HasFile(ReplicaScenario::kFirstLogFile));
   ASSERT_EQ(StatusOf(ctx, pair, master).in_sync_slave_nums, 0);
 
-  FillTo(pair, master, 89);
+  DiskOf(pair, master).SetUsedPercent(89);
   pair.SleepFor(seconds(60));
   EXPECT_FALSE(DiskOf(pair, 1 - master).HasFile(ReplicaScenario::kFirstLogFile));
   EXPECT_EQ(pair.Send(master, "two copies"), ResponseCode::kSuccess);
@@ -176,11 +172,11 @@ SIM_TEST(SmallDisk, ASlaveDoesNotReportTheUnreadMessagesThatItsMasterHasDeleted)
   pair.Pull(master, 0);
   ASSERT_EQ(pair.Commit(master, 1), ResponseCode::kSuccess);
   pair.SleepFor(seconds(70));
-  FillTo(pair, master, 89);
+  DiskOf(pair, master).SetUsedPercent(89);
   pair.SleepFor(seconds(30));
   DiskOf(pair, master).SetCapacity(kAmpleBytes);
   pair.Send(master, "tells the slave where the log begins");
-  FillTo(pair, 1 - master, 87);
+  DiskOf(pair, 1 - master).SetUsedPercent(87);
   pair.SleepFor(seconds(30));
   ASSERT_NE(status_row(1 - master, "forciblyDeletedCommitLogFiles"), "0");
   EXPECT_NE(status_row(master, "droppedMessages"), "0");

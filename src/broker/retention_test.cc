@@ -51,10 +51,6 @@ void ExpireAndForget(Context& ctx, TestClient& client, TestBroker& broker, const
   ASSERT_TRUE(broker.StartAndWait(ctx, keys));
 }
 
-void SetUse(TestBroker& broker, uint64_t percent) {
-  broker.disk().SetCapacity(broker.disk().used_bytes() * 100 / percent);
-}
-
 int64_t MinOffset(TestClient& client, const TestBroker& broker) {
   return Number(client.Ask(broker, RawRequest(RequestCode::kGetMinOffset,
                                               {{"topic", "T"}, {"queueId", "0"}})),
@@ -78,7 +74,7 @@ SIM_TEST(BrokerRetention, CountsWhatGroupsLoseUnread) {
   EXPECT_EQ(client.CodeOf(broker, HeartbeatRequest(newcomer)), ResponseCode::kSuccess);
   ASSERT_TRUE(ctx.SleepFor(seconds(100)).has_value());
   EXPECT_EQ(RuntimeInfo(client, broker)["unreadMessagesForciblyDeleted"], "0");
-  SetUse(broker, 89);
+  broker.disk().SetUsedPercent(89);
   EXPECT_EQ(client.CodeOf(broker, HeartbeatRequest(newcomer)), ResponseCode::kSuccess);
   ASSERT_TRUE(ctx.SleepFor(seconds(25)).has_value());
   const int64_t min = MinOffset(client, broker);
@@ -129,7 +125,7 @@ SIM_TEST(BrokerRetention, StartsOnAFullDiskAndMakesSpace) {
     } else {
       ASSERT_TRUE(broker.StopAndWait(ctx));
     }
-    SetUse(broker, 100);
+    broker.disk().SetUsedPercent(100);
     ASSERT_TRUE(broker.StartAndWait(ctx)) << broker.error()->ToString();
     ASSERT_TRUE(ctx.SleepFor(seconds(30)).has_value());
     EXPECT_GT(MinOffset(client, broker), 0);
@@ -149,7 +145,7 @@ SIM_TEST(BrokerRetention, StartsOnAFullDiskThoughATopicWasNotStored) {
   ASSERT_TRUE(ctx.SleepFor(seconds(2)).has_value());
   broker.Kill();
   broker.disk().WriteFile(kTopicsFile, without);
-  SetUse(broker, 100);
+  broker.disk().SetUsedPercent(100);
   ASSERT_TRUE(broker.StartAndWait(ctx)) << broker.error()->ToString();
   ASSERT_TRUE(ctx.SleepFor(seconds(30)).has_value());
   EXPECT_EQ(Send(client, broker, {.topic = "made"}), 1);
@@ -163,14 +159,14 @@ SIM_TEST(BrokerRetention, RefusesWithAReasonAndTakesTheFirstMessageAfterSpaceWas
   Fill(client, broker, 0, 20);
   EXPECT_EQ(client.CodeOf(broker, ConfigRequest("cleanFileForciblyEnable=false\n")),
             ResponseCode::kSuccess);
-  SetUse(broker, 95);
+  broker.disk().SetUsedPercent(95);
   ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());
   const RemotingCommand refused = client.Ask(broker, SendRequest(Message(20)));
   EXPECT_EQ(refused.response_code(), ResponseCode::kServiceNotAvailable);
   EXPECT_THAT(refused.remark, HasSubstr("service not available now"));
   EXPECT_THAT(refused.remark, HasSubstr("the broker's disk is full: /store/commitlog: 9"));
   EXPECT_EQ(RuntimeInfo(client, broker)["diskFull"], "true");
-  SetUse(broker, 50);
+  broker.disk().SetUsedPercent(50);
   Fill(client, broker, 20, 22);
 }
 
@@ -180,7 +176,7 @@ SIM_TEST(BrokerRetention, TakesItsKeysWhileItRuns) {
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx, Keys()));
   Fill(client, broker, 0, 100);
-  SetUse(broker, 40);
+  broker.disk().SetUsedPercent(40);
   ASSERT_TRUE(ctx.SleepFor(seconds(100)).has_value());
   EXPECT_EQ(MinOffset(client, broker), 0);
   EXPECT_EQ(client.CodeOf(broker, ConfigRequest("diskMaxUsedSpaceRatio=30\nfileReservedTime=0\n"

@@ -115,6 +115,8 @@ class Disk {
     NoteEndOfFaults();
     options_.capacity_bytes = bytes;
   }
+  // Sets the capacity so that `percent` of it are used.
+  void SetUsedPercent(uint64_t percent) { SetCapacity(used_bytes() * 100 / percent); }
   // A limit below the capacity, as a user's quota.
   void SetQuota(uint64_t bytes) { quota_bytes_ = bytes; }
   // No operation ends before `duration` from now is over.

@@ -368,10 +368,6 @@ SIM_TEST(Retention, KeepsWhatHasNotExpired) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
-// So that `percent` of it are used.
-void SetUse(sim::Disk& disk, uint64_t percent) {
-  disk.SetCapacity(disk.used_bytes() * 100 / percent);
-}
 uint64_t UsedPercent(Context& ctx, MessageStore& store) {
   const runtime::DiskSpace space = store.Space(ctx).value();
   return (space.total_bytes - space.available_bytes) * 100 / space.total_bytes;
@@ -385,10 +381,10 @@ SIM_TEST(Retention, RemovesWhatHasExpiredAtAnyHourFromADiskThatIsFull) {
   store->SetRetention(options);
   Fill(ctx, *store, 0, kMessages);
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
-  SetUse(sim.disk(), 74);
+  sim.disk().SetUsedPercent(74);
   ASSERT_TRUE(ctx.SleepFor(hours(2)).has_value());
   EXPECT_EQ(store->MinCommitLogOffset().value, 0);
-  SetUse(sim.disk(), 76);
+  sim.disk().SetUsedPercent(76);
   ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());
   EXPECT_GT(store->MinCommitLogOffset().value, 0);
   EXPECT_LE(store->Stats().expired_file_count, 2) << "more went than had to";
@@ -403,10 +399,10 @@ SIM_TEST(Retention, ForcesOutNoMoreThanItMust) {
   store->SetRetention(Never());
   Fill(ctx, *store, 0, kMessages);
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
-  SetUse(sim.disk(), 84);
+  sim.disk().SetUsedPercent(84);
   ASSERT_TRUE(ctx.SleepFor(minutes(1)).has_value());
   EXPECT_EQ(store->Stats().forced_file_count, 0);
-  SetUse(sim.disk(), 89);
+  sim.disk().SetUsedPercent(89);
   ASSERT_TRUE(ctx.SleepFor(minutes(1)).has_value());
   EXPECT_LE(UsedPercent(ctx, *store), 85);
   EXPECT_GE(UsedPercent(ctx, *store), 80);
@@ -425,10 +421,10 @@ SIM_TEST(Retention, RefusesMessagesOnAFullDiskAndTakesTheFirstOneAfterSpaceWasMa
   store->SetRetention(options);
   Fill(ctx, *store, 0, kMessages);
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
-  SetUse(sim.disk(), 89);
+  sim.disk().SetUsedPercent(89);
   ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());
   EXPECT_TRUE(store->Put(ctx, TestMessage("other", 0, "x")).has_value());
-  SetUse(sim.disk(), 92);
+  sim.disk().SetUsedPercent(92);
   ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());
   EXPECT_TRUE(store->Stats().disk_full);
   for (int i = 0; i < 3; ++i) {
@@ -439,7 +435,7 @@ SIM_TEST(Retention, RefusesMessagesOnAFullDiskAndTakesTheFirstOneAfterSpaceWasMa
     EXPECT_THAT(put.error().message(), HasSubstr("the limit is 90"));
   }
   EXPECT_EQ(store->MinCommitLogOffset().value, 0);
-  SetUse(sim.disk(), 50);
+  sim.disk().SetUsedPercent(50);
   EXPECT_EQ(store->Put(ctx, TestMessage("other", 0, "y")).value().queue_offset.value, 1);
   EXPECT_FALSE(store->Stats().disk_full);
   ExpectWhole(ctx, *store, kMessages);
@@ -454,12 +450,12 @@ SIM_TEST(Retention, TakesALimitThatIsTooHighForTheHighest) {
   store->SetRetention(options);
   Fill(ctx, *store, 0, kMessages);
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
-  SetUse(sim.disk(), 89);
+  sim.disk().SetUsedPercent(89);
   ASSERT_TRUE(ctx.SleepFor(minutes(1)).has_value());
   EXPECT_GT(store->Stats().forced_file_count, 0);
   options.forced_enabled = false;
   store->SetRetention(options);
-  SetUse(sim.disk(), 92);
+  sim.disk().SetUsedPercent(92);
   ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());
   EXPECT_EQ(store->Put(ctx, TestMessage("other", 0, "x")).error().code(), ErrorCode::kNoSpace);
   EXPECT_TRUE(store->Close(ctx).has_value());
@@ -665,7 +661,7 @@ SIM_TEST(Retention, SaysWhatGoesBeforeItGoes) {
   store->SetRetention(Never());
   Fill(ctx, *store, 0, kMessages);
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
-  SetUse(sim.disk(), 95);
+  sim.disk().SetUsedPercent(95);
   ASSERT_TRUE(ctx.SleepFor(minutes(1)).has_value());
   EXPECT_THAT(mins, SizeIs(3));
   for (const auto& [queue, min] : mins) {
@@ -698,7 +694,7 @@ void CleanSome(Context& ctx, sim::Disk& disk, MessageStore& store, int until_per
   RetentionOptions options = Never();
   options.forced_percent = until_percent;
   options.files_at_a_time = 100;
-  SetUse(disk, 85);
+  disk.SetUsedPercent(85);
   store.SetRetention(options);
   ASSERT_TRUE(ctx.SleepFor(minutes(1)).has_value());
   ASSERT_GT(store.Stats().forced_file_count, 3);
@@ -788,7 +784,7 @@ SIM_TEST(Retention, WritesACheckpointBeforeAnythingGoes) {
   Fill(ctx, *store, 0, kMessages);
   RetentionOptions options = Never();
   options.forced_percent = 31;
-  SetUse(sim.disk(), 55);  // The rest has room.
+  sim.disk().SetUsedPercent(55);  // The rest has room.
   store->SetRetention(options);
   ASSERT_TRUE(ctx.SleepFor(milliseconds(1900)).has_value());
   ASSERT_GT(store->Stats().forced_file_count, 7);
@@ -808,7 +804,7 @@ SIM_TEST(Retention, RemembersTheEndOfAQueueThatWentWithTheFirstFile) {
   RetentionOptions options = Never();
   options.forced_percent = 31;
   options.files_at_a_time = 1;
-  SetUse(sim.disk(), 55);  // The rest has room.
+  sim.disk().SetUsedPercent(55);  // The rest has room.
   store->SetRetention(options);
   ASSERT_TRUE(ctx.SleepFor(milliseconds(1900)).has_value());
   ASSERT_EQ(store->Stats().forced_file_count, 1);
@@ -1016,10 +1012,10 @@ SIM_TEST(Retention, TakesNoMessagesFromAQueueThatHasLostUnits) {
   RetentionOptions retention = Never();
   retention.forced_percent = 51;
   retention.files_at_a_time = 1;
-  SetUse(sim.disk(), 85);
+  sim.disk().SetUsedPercent(85);
   store->SetRetention(retention);
   while (store->Stats().forced_file_count == 0) ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
-  SetUse(sim.disk(), 10);
+  sim.disk().SetUsedPercent(10);
   EXPECT_LT(store->MinOffset("T", 0)->value, 20);
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
@@ -1106,7 +1102,7 @@ void CutPowerWhileCleaning(Context& ctx, sim::Simulation& sim, uint64_t first, u
     sim::Process& cleaner =
         sim.Start(machine, "clean", [&](Context& own, runtime::Runtime& runtime) {
           auto store = OpenStore(own, runtime, options);
-          SetUse(machine.disk(), 85);
+          machine.disk().SetUsedPercent(85);
           RetentionOptions retention = Never();
           retention.forced_percent = 61;
           retention.files_at_a_time = 6;
@@ -1130,7 +1126,7 @@ void CutPowerWhileCleaning(Context& ctx, sim::Simulation& sim, uint64_t first, u
       auto store = std::move(*opened);
       ExpectWhole(own, *store, kMessages);
       // And goes on where it was.
-      SetUse(machine.disk(), 85);
+      machine.disk().SetUsedPercent(85);
       RetentionOptions retention = Never();
       retention.forced_percent = 70;
       store->SetRetention(retention);
@@ -1177,7 +1173,7 @@ SIM_TEST_SEEDS(Retention, NeverShowsAReaderAnErrorOrOtherBytes, 10) {
   retention.files_at_a_time = 100;
   retention.pause_between_logs = milliseconds(1);
   retention.pause_between_queues = milliseconds(1);
-  SetUse(sim.disk(), 85);
+  sim.disk().SetUsedPercent(85);
   store->SetRetention(retention);
   ASSERT_TRUE(ctx.SleepFor(milliseconds(990)).has_value());  // It looks after a second.
   bool done = false;
@@ -1239,7 +1235,7 @@ SIM_TEST(Retention, LeavesTheIndexWhatLiesBehindAFileThatItWasReading) {
   retention.interval = hours(1);
   retention.forced_percent = 51;
   retention.files_at_a_time = 1;
-  SetUse(sim.disk(), 85);
+  sim.disk().SetUsedPercent(85);
   store->SetRetention(retention);
   ASSERT_TRUE(ctx.SleepFor(seconds(3)).has_value());
   ASSERT_EQ(store->Stats().forced_file_count, 1);
@@ -1271,7 +1267,7 @@ SIM_TEST(Retention, LeavesAQueueWhatLiesBehindAFileThatIsBeingSearched) {
     sim.disk().DropCache();
     const auto* units = "store/consumequeue/T/0/00000000000000000320";
     ASSERT_TRUE(sim.disk().BreakSector(units, 0).has_value());
-    SetUse(sim.disk(), 85);
+    sim.disk().SetUsedPercent(85);
     store->SetRetention(retention);
     ASSERT_TRUE(ctx.SleepFor(delay).has_value());
     ASSERT_TRUE(store->Get(ctx, {.topic = "T", .from = QueueOffset{30}}).has_value());
