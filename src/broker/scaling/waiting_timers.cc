@@ -47,7 +47,7 @@ Result<bool> WaitingTimers::CatchUp(Context& ctx, Tick until) {
       Take(message);
     }
     const QueueOffset next = std::max(got.next_begin, *next_ + 1);
-    has_skipped_ |= next - *next_ > got.message_count;
+    if (next - *next_ > got.message_count) skipped_before_ = store_.MaxCommitLogOffset();
     next_ = next;
     ForgetDelivered();
     RMQ_TRY(ctx.Yield());
@@ -121,9 +121,10 @@ int64_t WaitingTimers::count() const {
   const QueueOffset end = store_.MaxOffset(wire::kTimerTopic, 0).value_or(QueueOffset{});
   const int64_t listed = std::ssize(waiting_) + left_out_count_ +
                          std::max<int64_t>(end - next_.value_or(QueueOffset{}), 0);
-  // The wheel also knows of the records that could not be read.
   const store::TimerStore* wheel = timed_.timers();
-  if (!has_skipped_ || wheel == nullptr || wheel->untaken_count() > 0) return listed;
+  if (wheel == nullptr || wheel->untaken_count() > 0) return listed;
+  // The wheel's count is inexact (SCALE-22), so it is used only while a skipped record may wait.
+  if (wheel->OldestNeeded() >= skipped_before_) return listed;
   return std::max(listed, wheel->waiting_count());
 }
 

@@ -58,7 +58,8 @@ class WaitingTimers {
   std::set<Key> marks_;                 // that may meet their message later
   std::optional<QueueOffset> no_room_;  // the first message that was left out
   int64_t left_out_count_ = 0;
-  bool has_skipped_ = false;  // a record that is damaged or has expired
+  // All records that were skipped, because they are damaged or have expired, lie before this.
+  CommitLogOffset skipped_before_;
 };
 
 }  // namespace rmq::broker
