@@ -201,7 +201,8 @@ Outcome<Admission> Gatekeeper::Admit(Context& ctx, const access::Principal& prin
     RMQ_TRY(const access::Verdict verdict, AskUntilAllowed(ctx, brokers, question));
     is_verified |= !verdict.unchecked;
   }
-  // An open broker takes any name. That must not be enough to pass for a closed broker's client.
+  // A broker without access control accepts any name. That must not be enough to pass for the
+  // client of a broker with access control.
   const bool has_name =
       is_verified || (principal.proof() != nullptr && !IsImpostor(ctx, principal));
   return Admission{principal, has_name ? question.user : std::string()};

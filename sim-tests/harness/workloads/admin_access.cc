@@ -280,7 +280,7 @@ Result<void> Administrator::TryPermissionAt(const std::string& address,
   // ACCESS-21: one broker of the cluster decides, and without a catalog it may not know the user.
   const bool is_asked = occasion_.broker == 0 || !cluster_.IsClosed(0);
   if (is_lookup && !is_free && !is_asked && !cluster_.has_catalog()) return {};
-  // ACCESS-31: an open broker has no say, and each closed one that has the topic has a veto.
+  // ACCESS-31: of the brokers that have the topic, only those with access control can refuse.
   const bool has_veto = is_everywhere && !is_lookup && !cluster_.has_catalog() &&
                         !cluster_.options().open_broker.has_value();
   return expect(is_free || (cluster_.IsClosed(occasion_.broker) && !has_veto), false, user);

@@ -193,8 +193,8 @@ void Intruder::Steal(Context& ctx, client::ClientInstance& admin, remoting::Clie
   }
 }
 
-// An open broker has the topic, too. So a proxy admits any call for it, and leaves the check to the
-// broker that a handle names.
+// A broker without access control has the topic, too. So a proxy admits any call for it, and leaves
+// the check to the broker that a handle names.
 void Intruder::MakeOwnUserAndTopic(Context& ctx, client::ClientInstance& admin) {
   for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
     if (prepared_brokers_.contains(broker)) continue;

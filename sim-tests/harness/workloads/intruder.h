@@ -1,6 +1,6 @@
 // Intruder tries the requests of closed brokers without the right to them, while their users come
 // and go (I19, ORACLE-67). It also names other users' messages, as a user with a topic and a group
-// of its own (ORACLE-71). It leaves an open broker's messages alone.
+// of its own (ORACLE-71). It leaves the messages of a broker without access control alone.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
