@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <numeric>
 #include <optional>
 
 namespace rmq::store {
@@ -55,6 +56,22 @@ SpaceState AnyState() {
     state.group.followers_are_full = Between(0, 3) == 0;
   }
   return state;
+}
+
+// Finds the lowest use of the disk at which `holds` is true for the plan. REQUIRES: it is true for
+// every higher use, and for a full disk.
+int64_t LeastUsedBytes(SpaceState state, bool (*holds)(const SpacePlan&)) {
+  int64_t low = 0;
+  int64_t high = state.disk.total_bytes;
+  while (low < high) {
+    state.disk.used_bytes = std::midpoint(low, high);
+    if (holds(PlanSpace(state))) {
+      high = state.disk.used_bytes;
+    } else {
+      low = state.disk.used_bytes + 1;
+    }
+  }
+  return low;
 }
 
 // A single broker's log on a disk, which does what the policy says.
@@ -180,24 +197,32 @@ RC_GTEST_PROP(SpacePolicy, WithoutEarlyDeletionAMasterKeepsWhatIsYoungOrPinned, 
   SpaceState state = AnyState();
   state.limits.deletes_early = false;
   state.group.is_master = true;
-  if (PlanSpace(state).deletes()) {
-    RC_ASSERT(state.oldest.is_complete && state.oldest.is_expired && !state.oldest.is_pinned);
-  }
+  const int64_t reason = Between(0, 2);
+  if (reason == 0) state.oldest.is_complete = false;
+  if (reason == 1) state.oldest.is_expired = false;
+  if (reason == 2) state.oldest.is_pinned = true;
+  RC_ASSERT(!PlanSpace(state).deletes());
 }
 
 RC_GTEST_PROP(SpacePolicy, AFollowerThatIsShortDropsWhatItsMasterHasDropped, ()) {
   SpaceState state = AnyState();
   state.group.is_master = false;
   state.oldest.is_complete = state.oldest.is_gone_at_master = true;
-  const SpacePlan plan = PlanSpace(state);
-  if (plan.is_short || plan.refusal != Refusal::kNone) RC_ASSERT(plan.deletes());
+  const int64_t least = LeastUsedBytes(
+      state, [](const SpacePlan& plan) { return plan.is_short || plan.refusal != Refusal::kNone; });
+  state.disk.used_bytes = Coin() ? least : Between(least, state.disk.total_bytes);
+  RC_ASSERT(PlanSpace(state).deletes());
 }
 
 RC_GTEST_PROP(SpacePolicy, MakingTheNextFileChangesNoDecision, ()) {
   SpaceState state = AnyState();
   state.log.tail_bytes %= state.log.file_size / 4;
+  state.disk.root_percent = std::min(state.disk.root_percent, state.limits.refuse);
+  const int64_t too_much =
+      LeastUsedBytes(state, [](const SpacePlan& plan) { return !plan.may_make_next_file; });
+  state.disk.used_bytes = Coin() ? too_much - 1 : Between(0, too_much - 1);
   const SpacePlan before = PlanSpace(state);
-  if (!before.may_make_next_file) return;
+  RC_ASSERT(before.may_make_next_file);
   state.disk.used_bytes += state.log.file_size;
   state.log.tail_bytes += state.log.file_size;
   state.log.needs_next_file = false;
