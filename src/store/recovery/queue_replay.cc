@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "base/marks.h"
 #include "store/queue/dispatch.h"
@@ -61,6 +62,9 @@ Result<bool> QueueReplay::From(Context& ctx, CommitLogOffset start) {
 Result<void> QueueReplay::All(Context& ctx) {
   rebuilding_ = true;
   RMQ_TRY(const bool replayed, From(ctx, state_.log->min_offset()));
+  // If no third message has come, the first one keeps its place.
+  for (const Disputed& one : std::exchange(disputed_, {}))
+    NoteWrongUnit(*one.queue, one.offset, one.unit);
   if (replayed) return {};
   return Fail(ErrorCode::kCorruption, "the queues can't be rebuilt");
 }
@@ -78,6 +82,7 @@ Result<bool> QueueReplay::Add(Context& ctx, const wire::StoredMessage& message,
   const QueueOffset offset = message.queue_offset;
   if (offset < QueueOffset{0} || offset >= kNoQueueOffset) return NoteWrongOffset(message);
   ConsumeQueueStore::QueueRef queue = state_.queues->Find(message.topic, message.queue_id);
+  RMQ_TRY(SettleDispute(ctx, queue, offset));
   const bool unknown =
       queue == nullptr || (queue->max() == QueueOffset{0} && queue->first() == QueueOffset{0});
   const bool lost = LostBetween(queue == nullptr ? CommitLogOffset{} : queue->last_offset(),
@@ -100,17 +105,16 @@ Result<bool> QueueReplay::Add(Context& ctx, const wire::StoredMessage& message,
       RMQ_TRY(state_.queues->RestartQueue(ctx, queue, offset));
     } else if (offset - queue->max() <= state_.options.MostHoles()) {
       FillWithHoles(queue, offset);
-    } else if (lost && rebuilding_ && queue->max() - queue->min() == 1 &&
-               state_.log->min_offset().value > 0) {
+    } else if (lost && MayBeginWrongly(*queue)) {
       // As in MakeRoomFor, two messages show that the offset of the queue's first one is wrong.
       RMQ_TRY(NoteWrongLastUnit(ctx, queue));
       RMQ_TRY(state_.queues->RestartQueue(ctx, queue, offset));
     } else {
-      return NoteWrongOffset(message);
+      return DisputeOrLose(message, queue);
     }
   } else if (offset < queue->max()) {
     RMQ_TRY(const bool has_room, MakeRoomFor(ctx, message, queue, lost));
-    if (!has_room) return NoteWrongOffset(message);
+    if (!has_room) return DisputeOrLose(message, queue);
   }
   state_.queues->Append(queue, UnitOf(message, state_.options.delay_levels));
   return true;
@@ -153,7 +157,45 @@ bool QueueReplay::IsFresh(const ConsumeQueue& queue) const {
          (rebuilding_ && queue.expired());
 }
 
+// Once log files have expired, a queue may begin anywhere. So nothing confirms the offset of its
+// only message.
+bool QueueReplay::MayBeginWrongly(const ConsumeQueue& queue) const {
+  return rebuilding_ && queue.max() - queue.min() == 1 && state_.log->min_offset().value > 0;
+}
+
+// Takes a message whose offset does not fit its queue. Returns true, for Add.
+bool QueueReplay::DisputeOrLose(const wire::StoredMessage& message,
+                                const ConsumeQueueStore::QueueRef& queue) {
+  if (!MayBeginWrongly(*queue) || message.queue_offset == queue->min())
+    return NoteWrongOffset(message);
+  disputed_.push_back({.queue = queue,
+                       .offset = message.queue_offset,
+                       .unit = UnitOf(message, state_.options.delay_levels)});
+  return true;
+}
+
+// STORE-76. `next` is the offset of the queue's next message.
+Result<void> QueueReplay::SettleDispute(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
+                                        QueueOffset next) {
+  const auto found = std::ranges::find(disputed_, queue, &Disputed::queue);
+  if (found == disputed_.end()) return {};
+  const Disputed second = *found;
+  disputed_.erase(found);
+  if (next != second.offset + 1) {
+    NoteWrongUnit(*queue, second.offset, second.unit);
+    return {};
+  }
+  RMQ_TRY(NoteWrongLastUnit(ctx, queue));
+  RMQ_TRY(state_.queues->RestartQueue(ctx, queue, second.offset));
+  state_.queues->Append(queue, second.unit);
+  return {};
+}
+
 bool QueueReplay::LostBetween(CommitLogOffset from, CommitLogOffset to, Loss kind) const {
+  const auto lies_between = [&](const Disputed& one) {
+    return one.unit.offset >= from && one.unit.offset < to;
+  };
+  if (kind == Loss::kAny && std::ranges::any_of(disputed_, lies_between)) return true;
   return std::ranges::any_of(state_.damage.ranges(), [&](const LogDamage::Range& range) {
     return range.from >= from && range.to <= to &&
            (kind == Loss::kAny || !range.reason.ends_with(kWrongOffset));
@@ -206,13 +248,17 @@ Result<void> QueueReplay::NoteWrongLastUnit(Context& ctx,
   const QueueOffset last = queue->max() + -1;
   std::vector<ConsumeQueueUnit> units;
   RMQ_TRY(state_.queues->Read(&ctx, queue, last, 1, units));
-  if (units[0].hole()) return {};
-  NoteWrongOffset({.total_size = static_cast<uint32_t>(units[0].size),
-                   .queue_id = queue->queue_id(),
-                   .queue_offset = last,
-                   .physical_offset = units[0].offset,
-                   .topic = queue->topic()});
+  if (!units[0].hole()) NoteWrongUnit(*queue, last, units[0]);
   return {};
+}
+
+void QueueReplay::NoteWrongUnit(const ConsumeQueue& queue, QueueOffset offset,
+                                const ConsumeQueueUnit& unit) {
+  NoteWrongOffset({.total_size = static_cast<uint32_t>(unit.size),
+                   .queue_id = queue.queue_id(),
+                   .queue_offset = offset,
+                   .physical_offset = unit.offset,
+                   .topic = queue.topic()});
 }
 
 void QueueReplay::FillWithHoles(const ConsumeQueueStore::QueueRef& queue, QueueOffset until) {

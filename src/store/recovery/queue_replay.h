@@ -48,9 +48,21 @@ class QueueReplay {
   void SkipLostOffsets(const std::vector<QueueState>& former);
 
  private:
+  // The second message of a rebuilt queue, whose offset contradicts that of the first. The queue's
+  // next message shows which of the two is wrong.
+  struct Disputed {
+    ConsumeQueueStore::QueueRef queue;
+    QueueOffset offset;
+    ConsumeQueueUnit unit;
+  };
+
   Result<bool> Add(Context& ctx, const wire::StoredMessage& message, bool from_the_begin);
   Result<void> AddToLightQueues(Context& ctx, const wire::StoredMessage& message);
   bool IsFresh(const ConsumeQueue& queue) const;
+  bool MayBeginWrongly(const ConsumeQueue& queue) const;
+  bool DisputeOrLose(const wire::StoredMessage& message, const ConsumeQueueStore::QueueRef& queue);
+  Result<void> SettleDispute(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
+                             QueueOffset next);
   // A message with a wrong offset is lost as well, but no reason for a queue to begin anew.
   enum class Loss : uint8_t { kAny, kBytes };
   bool LostBetween(CommitLogOffset from, CommitLogOffset to, Loss kind = Loss::kAny) const;
@@ -62,10 +74,12 @@ class QueueReplay {
   void FillWithHoles(const ConsumeQueueStore::QueueRef& queue, QueueOffset until);
   void EndWhereItDid(const QueueState& state);
   bool NoteWrongOffset(const wire::StoredMessage& message);
+  void NoteWrongUnit(const ConsumeQueue& queue, QueueOffset offset, const ConsumeQueueUnit& unit);
 
   StoreState& state_;
   const Facts facts_;
   bool rebuilding_ = false;
+  std::vector<Disputed> disputed_;  // at most one for each queue
 };
 
 }  // namespace rmq::store

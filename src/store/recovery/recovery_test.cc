@@ -931,19 +931,36 @@ SIM_TEST(Recovery, KeepsAQueueInWhichOffsetsCameTwice) {
 }
 
 // STORE-76: what is in front of a queue's first message has expired, or that one is wrong.
-SIM_TEST(Recovery, LosesAtMostTwoMessagesToAWrongOffsetAtTheFrontOfAQueue) {
+SIM_TEST(Recovery, LosesOneMessageToAWrongOffsetAtTheFrontOfAQueue) {
   struct Case {
     std::vector<int64_t> offsets;
     std::vector<std::string> bodies;
   };
   for (const Case& one : std::vector<Case>{{{5000, 2, 5002, 5003}, {"5000", "5002", "5003"}},
-                                           {{9000, 5001, 5002, 5003}, {"5002", "5003"}},
-                                           {{7, 50'001, 50'002, 50'003}, {"50002", "50003"}}}) {
+                                           {{9000, 5001, 5002, 5003}, {"5001", "5002", "5003"}},
+                                           {{5002, 5001, 5002}, {"5001", "5002"}},
+                                           {{7, 50'001, 50'002}, {"50001", "50002"}},
+                                           {{5000, 2}, {"5000"}}}) {
+    SCOPED_TRACE(testing::PrintToString(one.offsets));
     sim.EmptyDisk();
     WriteLog(sim, one.offsets, /*begin=*/4096);
     auto store = OpenStore(ctx, sim.runtime());
     EXPECT_EQ(BodiesOf(ctx, *store, "T", 0, store->MinOffset("T", 0).value()), one.bodies);
-    EXPECT_EQ(store->MaxOffset("T", 0), QueueOffset{one.offsets.back() + 1});
+    EXPECT_EQ(store->MaxOffset("T", 0), QueueOffset{std::stoll(one.bodies.back()) + 1});
+    EXPECT_EQ(store->Stats().damaged_range_count, 1U);
+    EXPECT_TRUE(store->Close(ctx).has_value());
+  }
+}
+
+// STORE-76: the third message does not follow the second, but both contradict the first.
+SIM_TEST(Recovery, KeepsAQueueWhoseFirstTwoMessagesHaveWrongOffsets) {
+  for (const int64_t first : {7, 90'000}) {
+    SCOPED_TRACE(first);
+    sim.EmptyDisk();
+    WriteLog(sim, {first, 2, 50'002, 50'003}, /*begin=*/4096);
+    auto store = OpenStore(ctx, sim.runtime());
+    EXPECT_THAT(BodiesOf(ctx, *store, "T", 0, store->MinOffset("T", 0).value()),
+                ElementsAre("50002", "50003"));
     EXPECT_TRUE(store->Close(ctx).has_value());
   }
 }
