@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "harness/checkers/inspector.h"
+#include "harness/checkers/invariants.h"
 #include "harness/cluster/cluster.h"
 #include "harness/workloads/workload.h"
 #include "sim/sim_test.h"
@@ -28,7 +29,7 @@ SIM_TEST_SEEDS(Cluster, DeliversEverythingWhenNothingFails, 5) {
   EXPECT_GT(oracle.acked(), 100U);
   EXPECT_EQ(oracle.lost_within_promise(), 0U);
   for (const Violation& violation : oracle.violations()) {
-    ADD_FAILURE() << violation.checker << ": " << violation.text;
+    ADD_FAILURE() << CheckerInWords(violation.checker) << ": " << violation.text;
   }
   workload.KillClients();
 }

@@ -8,6 +8,7 @@
 
 #include "apps/program.h"
 #include "client/consumer/pull_consumer.h"
+#include "harness/checkers/invariants.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
@@ -101,7 +102,7 @@ Result<void> Judge(Context& ctx, runtime::Runtime& runtime, const FlagValues& fl
   RMQ_TRY(held);
   fmt::print("{} began, {} acked, {} held\n", oracle.sent(), oracle.acked(), *held);
   for (const Violation& violation : oracle.violations()) {
-    fmt::print("{}: {}\n", violation.checker, violation.text);
+    fmt::print("{}: {}\n", CheckerInWords(violation.checker), violation.text);
   }
   if (oracle.violations().empty()) return {};
   return Fail(ErrorCode::kCorruption,

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "harness/checkers/invariants.h"
 #include "runtime/replace_file.h"
 
 namespace rmq::simtest {
@@ -66,7 +67,8 @@ TEST(Twins, MustNotDecideByAWallClock) {
 TEST(Twins, OfTheSwarmDoTheSame) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     for (const Violation& violation : RunTwins(RunSwarmSeed, {.seed = seed}).violations) {
-      ADD_FAILURE() << "seed " << seed << ": " << violation.checker << ": " << violation.text;
+      ADD_FAILURE() << "seed " << seed << ": " << CheckerInWords(violation.checker) << ": "
+                    << violation.text;
     }
   }
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/admin/admin.h"
+#include "harness/checkers/invariants.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
@@ -172,7 +173,7 @@ std::vector<std::string> Scenario::CheckContents() {
 std::vector<std::string> Scenario::Findings() const {
   std::vector<std::string> findings;
   for (const Violation& violation : oracle_.violations()) {
-    findings.push_back(fmt::format("{}: {}", violation.checker, violation.text));
+    findings.push_back(fmt::format("{}: {}", CheckerInWords(violation.checker), violation.text));
   }
   return findings;
 }

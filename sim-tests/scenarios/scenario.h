@@ -140,7 +140,7 @@ inline constexpr seconds kSendTimeout{3};
 inline std::vector<std::string> ButThatItEnded(std::vector<std::string> findings,
                                                std::string_view where) {
   std::erase_if(findings, [&](const std::string& finding) {
-    return finding.starts_with("I13: broker-a ended") && finding.find(where) != std::string::npos;
+    return finding.contains(" (I13): broker-a ended") && finding.contains(where);
   });
   return findings;
 }
