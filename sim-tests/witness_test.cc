@@ -2,6 +2,7 @@
 // No broker runs here: the tests write the files and the frames.
 #include <gmock/gmock.h>
 
+#include "ha/replica_state.h"
 #include "harness/checkers/causes.h"
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"

@@ -1,5 +1,6 @@
 // What the Console shows of a master with slaves and of a DLedger group.
 #include "console/desk.h"
+#include "ha/replica_state.h"
 #include "scenarios/replica_scenario.h"
 
 namespace rmq::simtest {

@@ -1,4 +1,5 @@
 // One bad disk in a group does not overrule the good ones.
+#include "ha/replica_state.h"
 #include "harness/cluster/primary_on_disk.h"
 #include "scenarios/replica_scenario.h"
 

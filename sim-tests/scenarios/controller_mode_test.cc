@@ -2,6 +2,7 @@
 // lose an acknowledged message.
 #include "broker/broker.h"
 #include "controller/controller.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/primary_on_disk.h"
 #include "harness/retry.h"

@@ -1,4 +1,5 @@
 // The members of a DLedger group change while it serves, and nothing acknowledged is lost.
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/primary_on_disk.h"
 #include "runtime/gate.h"

@@ -1,6 +1,7 @@
 // A DLedger group of three goes on without any one member, and never shows or acknowledges what a
 // later leader lacks.
 #include "broker/broker.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"

@@ -2,6 +2,7 @@
 #include "access/delegation.h"
 #include "access/options.h"
 #include "access/response_proof.h"
+#include "ha/replica_state.h"
 #include "remoting/client.h"
 #include "remoting/server.h"
 #include "scenarios/mqadmin_desk.h"

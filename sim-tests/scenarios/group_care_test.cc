@@ -1,6 +1,7 @@
 // A group keeps strangers out, repairs its members, and says whom it lacks.
 #include "client/admin/admin.h"
 #include "ha/link.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "runtime/dial.h"
 #include "scenarios/replica_scenario.h"

@@ -1,5 +1,6 @@
 // A master and its slave lose nothing that both were said to have, whichever of them dies or loses
 // its disk. Members 0 and 1 begin as master and slave.
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "scenarios/replica_scenario.h"
 #include "wire/client_headers.h"

@@ -2,6 +2,7 @@
 // log is saved first. Rules: ROLE-10 to ROLE-12, CONTROLLER-16, CONTROLLER-17, HA-120 to HA-123.
 #include <gmock/gmock.h>
 
+#include "ha/replica_state.h"
 #include "scenarios/replica_scenario.h"
 #include "sim/sim_test.h"
 #include "wire/recovery.h"

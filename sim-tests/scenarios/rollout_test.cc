@@ -1,5 +1,6 @@
 // Members of an elected group are replaced as Kubernetes replaces pods: one is stopped, its address
 // goes dark, and it returns at another. With shutdownForwardMillis no send fails.
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "metrics/scrape_for_test.h"
 #include "runtime/gate.h"

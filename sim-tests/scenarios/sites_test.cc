@@ -2,6 +2,7 @@
 // off, and gets back what the old home alone had. Each test runs with DLedger and in controller
 // mode.
 #include "broker/broker.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/primary_on_disk.h"
 #include "scenarios/mqadmin_desk.h"

@@ -1,4 +1,5 @@
 // A replica group finds its way back from full disks, and never fills small ones.
+#include "ha/replica_state.h"
 #include "scenarios/replica_scenario.h"
 
 namespace rmq::simtest {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_group.h"
 #include "sim/machine.h"
 #include "store/files/checkpoint.h"

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/cluster.h"
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/parse_integer.h"
+#include "ha/replica_state.h"
 #include "wire/json_bean.h"
 
 namespace rmq::simtest {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "ha/link.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 
 namespace rmq::simtest {

@@ -8,6 +8,7 @@
 
 #include "apps/mqadmin/ha_verdict.h"
 #include "base/marks.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
 #include "raft/generation.h"

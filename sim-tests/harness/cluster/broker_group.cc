@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "client/admin/admin_controller.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/primary_on_disk.h"
 #include "harness/cluster/sites.h"

@@ -5,6 +5,7 @@
 #include "client/admin/admin.h"
 #include "client/answer_error.h"
 #include "client/producer/send_request.h"
+#include "ha/replica_state.h"
 #include "harness/retry.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"

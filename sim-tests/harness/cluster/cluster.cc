@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "broker/broker.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/loot.h"

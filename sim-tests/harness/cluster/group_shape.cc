@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "ha/replica_file.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/primary_on_disk.h"
 
 namespace rmq::simtest {

@@ -2,13 +2,14 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 
-#include "ha/node.h"
-#include "sim/disk.h"
 #include "sim/machine.h"
+
+namespace rmq::ha {
+struct ReplicaState;
+}
 
 namespace rmq::simtest {
 

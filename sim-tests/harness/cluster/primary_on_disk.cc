@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "ha/replica_state.h"
 #include "sim/disk.h"
 #include "store/files/replica_reset.h"
 

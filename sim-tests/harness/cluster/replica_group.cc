@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/broker.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/glance_sink.h"
 #include "sim/disk.h"

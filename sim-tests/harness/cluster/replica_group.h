@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/client_instance.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/cluster.h"
 #include "wire/stats_bodies.h"
 

@@ -8,6 +8,7 @@
 #include "base/marks.h"
 #include "broker/broker.h"
 #include "client/admin/admin_controller.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
 #include "runtime/gate.h"

@@ -9,6 +9,7 @@
 
 #include "base/marks.h"
 #include "client/admin/admin_controller.h"
+#include "ha/replica_state.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/primary_on_disk.h"

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "broker/config/attributes.h"
 #include "broker/tables/request_modes.h"
+#include "ha/replica_state.h"
 #include "wire/access_bodies.h"
 #include "wire/admin_headers.h"
 #include "wire/assignment.h"

@@ -17,7 +17,7 @@
 #include "ha/options.h"
 #include "metrics/options.h"
 #include "store/store_options.h"
-#include "store/timer/timer_recovery.h"
+#include "store/timer/timer_options.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {

@@ -17,19 +17,12 @@
 #include "store/timer/timer_checkpoint.h"
 #include "store/timer/timer_counts.h"
 #include "store/timer/timer_log.h"
+#include "store/timer/timer_options.h"
 #include "store/timer/timer_wheel.h"
 
 namespace rmq::store {
 
 inline constexpr std::string_view kTimerWheelFile = "timerwheel";
-
-struct TimerOptions {
-  std::string root;                              // storePathRootDir
-  int64_t log_file_size = int64_t{100} << 20;    // mappedFileSizeTimerLog
-  milliseconds precision{1000};                  // timerPrecisionMs: the time of one slot
-  int64_t roll_window = int64_t{2} * 24 * 3600;  // timerRollWindowSlot
-  int64_t wheel_slots = TimerWheel::kSlotCount;  // part of Apache's format; fewer in tests
-};
 
 struct TimerState {
   explicit TimerState(int64_t wheel_slots) : wheel(wheel_slots) {}
