@@ -9,6 +9,7 @@
 #include "base/marks.h"
 #include "store/log/log_scanner.h"
 #include "store/repair/unreadable.h"
+#include "wire/index_keys.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"

@@ -4,6 +4,7 @@
 
 #include "base/parse_integer.h"
 #include "wire/message_properties.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 
