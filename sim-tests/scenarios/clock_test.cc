@@ -18,7 +18,7 @@ SIM_TEST_SEEDS(ClockScenario, AJumpOfABrokersClockIsNotNoticedByAnybody, 4) {
                 {.name_servers = 1, .brokers = 1, .broker_keys = {{"maxIndexNum", "16"}}});
   town.Begin();
   const hours jump = JumpOf(sim);
-  Member member(town, {.group = "group", .persist_interval = seconds(1)});
+  TestConsumer member(town, {.group = "group", .persist_interval = seconds(1)});
   const auto send_and_wait = [&](std::string_view name) {
     for (const MessageId& id : Numbered(name, 10)) EXPECT_TRUE(town.Send(id));
     EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.HasAll(Numbered(name, 10)); }));
@@ -65,7 +65,7 @@ SIM_TEST(ClockScenario, ANewSubscriptionCountsThoughItsMachinesClockWasSetBack) 
   const auto send = [&](const std::string& tag, const MessageId& id) {
     EXPECT_TRUE(town.Send(ctx, id, Scenario::Queue(), tag));
   };
-  Member member(town, {.group = "group"}, Scenario::kTopic, "early");
+  TestConsumer member(town, {.group = "group"}, Scenario::kTopic, "early");
   send("early", "a");
   EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.Has("a"); }));
   sim.StepWallClock(sim.test_machine(), -hours(1));

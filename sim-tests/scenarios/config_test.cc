@@ -109,7 +109,7 @@ std::string Set(Scenario& town, const std::string& key, const std::string& value
   return fmt::format("{}: {}", answer->code, answer->remark);
 }
 
-bool HasGotAll(const Member& member, const std::vector<MessageId>& ids) {
+bool HasGotAll(const TestConsumer& member, const std::vector<MessageId>& ids) {
   const std::set<MessageId> got(member.got().begin(), member.got().end());
   return std::ranges::all_of(ids, [&](const MessageId& id) { return got.contains(id); });
 }
@@ -129,7 +129,7 @@ SIM_TEST_SEEDS(ConfigScenario, NoValueOfAHotKeyLosesAMessageOrStopsTheBrokerForG
                                  {"maxIndexNum", "4096"},
                                  {"mappedFileSizeConsumeQueue", "20000"}}});
   town.Begin(2);
-  Member member(town, {.group = "group", .persist_interval = seconds(1)});
+  TestConsumer member(town, {.group = "group", .persist_interval = seconds(1)});
   Senders senders(town, 2, milliseconds(200));
   for (const HotKey& key : HotKeys()) {
     SCOPED_TRACE(key.name);

@@ -47,7 +47,7 @@ SIM_TEST_SEEDS(DelayScenario, EachMessageComesAtItsTime, 3) {
     send(id, message, message.delay);
   }
   std::map<MessageId, WallTime> came;
-  Member member(town, {.group = "billing"});
+  TestConsumer member(town, {.group = "billing"});
   town.SleepFor(seconds(7));
   town.cluster().KillBroker(0);
   ASSERT_TRUE(town.StartBroker());
@@ -84,7 +84,7 @@ SIM_TEST(DelayScenario, WhatIsTakenBackDoesNotCome) {
   ASSERT_TRUE(recalled.has_value()) << recalled.error().ToString();
   town.cluster().KillBroker(0);
   ASSERT_TRUE(town.StartBroker());
-  Member member(town, {.group = "billing"});
+  TestConsumer member(town, {.group = "billing"});
   EXPECT_TRUE(WaitUntil(ctx, minutes(2), [&] { return member.Has("kept"); }));
   town.SleepFor(seconds(10));
   EXPECT_THAT(member.got(), Not(Contains("recalled")));
@@ -141,7 +141,7 @@ SIM_TEST(DelayScenario, WhatFailsComesAgainLaterEachTime) {
           .value();
   ASSERT_TRUE(consumer->Subscribe(Scenario::kTopic, "*").has_value());
   ASSERT_TRUE(consumer->Start(ctx).has_value());
-  Member undertaker(town, {.group = "undertaker"}, "%DLQ%billing");
+  TestConsumer undertaker(town, {.group = "undertaker"}, "%DLQ%billing");
   EXPECT_TRUE(WaitUntil(ctx, minutes(5), [&] { return undertaker.Has("bad"); }));
   consumer->Close(ctx);
   client->Close(ctx);

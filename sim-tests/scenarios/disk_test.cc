@@ -70,7 +70,7 @@ SIM_TEST_SEEDS(DiskScenario, NobodyReadsWhatASynchronousBrokerHasNotSynced, 10) 
   Scenario town(ctx, sim,
                 {.name_servers = 1, .brokers = 1, .sync_flush = true, .broker_keys = QuietDisk()});
   town.Begin();
-  Member member(town, {.group = "fast", .persist_interval = seconds(1)});
+  TestConsumer member(town, {.group = "fast", .persist_interval = seconds(1)});
   EXPECT_TRUE(town.Send("durable"));
   EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.Has("durable"); }));
   town.SleepFor(seconds(5));
@@ -94,7 +94,7 @@ SIM_TEST(DiskScenario, AReaderOfLostMessagesMissesNoneOfThoseThatFollow) {
   keys.emplace_back("flushConsumerOffsetInterval", "100");
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1, .broker_keys = keys});
   town.Begin();
-  Member member(town, {.group = "fast", .persist_interval = seconds(1)});
+  TestConsumer member(town, {.group = "fast", .persist_interval = seconds(1)});
   for (const MessageId& id : Numbered("kept", 3)) EXPECT_TRUE(town.Send(id));
   town.SleepFor(seconds(5));
   town.disk().SyncEverything();

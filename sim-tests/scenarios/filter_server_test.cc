@@ -294,7 +294,7 @@ SIM_TEST(FilterServer, RunsNoClasses) {
 // CLIENT-11, ORACLE-37.
 SIM_TEST(FilterServer, ServesOurConsumersWhichGoOnWithoutIt) {
   Market market(ctx, sim);
-  std::deque<Member> members;
+  std::deque<TestConsumer> members;
   for (const MessageId& group : Numbered("group", 10)) {
     members.emplace_back(market,
                          client::PushConsumerOptions{.group = group, .use_filter_servers = true});
@@ -308,7 +308,8 @@ SIM_TEST(FilterServer, ServesOurConsumersWhichGoOnWithoutIt) {
   for (const size_t number : {0, 1}) market.filters.Kill(number);
   for (const char* tag : {"blue", "red"}) market.Offer(tag);
   market.SleepFor(milliseconds(100));
-  for (const Member& member : members) EXPECT_THAT(member.got(), ElementsAre("red-1", "red-3"));
+  for (const TestConsumer& member : members)
+    EXPECT_THAT(member.got(), ElementsAre("red-1", "red-3"));
   EXPECT_THAT(members.front().consumer().SubscribeWhere("t", "a >").error().message(),
               HasSubstr("the SQL filter for t: at character 4"));
 }

@@ -12,7 +12,7 @@ using testing::HasSubstr;
 
 // LITE-12, RETAIN-17.
 SIM_TEST(LiteCommands, ShowLiteTopicsAndTheirLag) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Ok("updateTopic -c sim -t chats -a +message.type=LITE,+lite.topic.expiration=30");
   desk.Ok(
       "updateSubGroup -c sim -g all --attributes +lite.bind.topic=chats,+lite.sub.wildcard=true");
@@ -40,7 +40,7 @@ SIM_TEST(LiteCommands, ShowLiteTopicsAndTheirLag) {
 
 // DEDUP-4, DEDUP-6.
 SIM_TEST(RepeatedSend, OfOurProducerGoesToTheBrokerThatMayHaveIt) {
-  Desk desk(ctx, sim, {{"flushDiskType", "SYNC_FLUSH"}});
+  MqadminDesk desk(ctx, sim, {{"flushDiskType", "SYNC_FLUSH"}});
   desk.Ok("updateTopic -c sim -t orders -r 1 -w 1 -a +dedup.window=10m");
   desk.SleepFor(seconds(40));
   const auto producer =

@@ -16,7 +16,7 @@ void SilenceAllOf(sim::Simulation& sim, const sim::Machine& machine) {
   }
 }
 
-bool GetsWithin(Scenario& town, const Member& member, const MessageId& id, seconds at_most) {
+bool GetsWithin(Scenario& town, const TestConsumer& member, const MessageId& id, seconds at_most) {
   return WaitUntil(town.ctx(), at_most, [&] { return member.Has(id); });
 }
 
@@ -24,7 +24,7 @@ bool GetsWithin(Scenario& town, const Member& member, const MessageId& id, secon
 SIM_TEST(Liveness, AnIdleConsumerNoticesASilentConnection) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
   town.Begin();
-  const Member member(
+  const TestConsumer member(
       town, {.group = "g", .rebalance_interval = minutes(5), .persist_interval = minutes(5)});
   town.SleepFor(seconds(5));
   ASSERT_TRUE(town.SendDelayed("late", 1));
@@ -71,7 +71,7 @@ SIM_TEST(Liveness, ARegistrationOnASilentConnectionIsRepeatedSoon) {
 SIM_TEST(Liveness, AConsumerReturnsToARestartedBroker) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 2});
   town.Begin();
-  const Member member(town, {.group = "g"});
+  const TestConsumer member(town, {.group = "g"});
   town.SleepFor(seconds(2));
   ASSERT_TRUE(town.StopBroker(0));
   town.SleepFor(seconds(5));
@@ -83,7 +83,7 @@ SIM_TEST(Liveness, AConsumerReturnsToARestartedBroker) {
 // CLIENT-40.
 SIM_TEST(Liveness, AConsumerThatHasWaitedLongFindsItsTopicSoon) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
-  const Member member(town, {.group = "g"});
+  const TestConsumer member(town, {.group = "g"});
   town.SleepFor(seconds(53));
   town.Begin();
   ASSERT_TRUE(town.Send("first"));
@@ -94,12 +94,12 @@ SIM_TEST(Liveness, AConsumerThatHasWaitedLongFindsItsTopicSoon) {
 SIM_TEST_SEEDS(Liveness, ANewMemberRepeatsNothing, /*seeds=*/10) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
   town.Begin();
-  const Member first(town, {.group = "g"});
+  const TestConsumer first(town, {.group = "g"});
   town.SleepFor(seconds(2));
   ASSERT_TRUE(town.Send("a", Scenario::Queue(0)));
   ASSERT_TRUE(town.Send("b", Scenario::Queue(1)));
   ASSERT_TRUE(GetsWithin(town, first, "b", seconds(1)));
-  Member second(town, {.group = "g"});
+  TestConsumer second(town, {.group = "g"});
   town.SleepFor(seconds(2));
   EXPECT_FALSE(second.consumer().Owned().empty());
   EXPECT_THAT(first.got(), ElementsAre("a", "b"));

@@ -1,5 +1,5 @@
-// Member is a consumer on the test's own machine: it handles what it gets at once, tells the Oracle
-// of it, and remembers.
+// TestConsumer is a consumer on the test's own machine: it handles what it gets at once, tells the
+// Oracle of it, and remembers.
 #pragma once
 
 #include <algorithm>
@@ -14,11 +14,11 @@
 
 namespace rmq::simtest {
 
-class Member {
+class TestConsumer {
  public:
   // Joins `options.group` and takes all of `topic`.
-  Member(Scenario& scenario, client::PushConsumerOptions options,
-         const std::string& topic = Scenario::kTopic, std::string_view tags = "*")
+  TestConsumer(Scenario& scenario, client::PushConsumerOptions options,
+               const std::string& topic = Scenario::kTopic, std::string_view tags = "*")
       : ctx_(scenario.ctx()),
         client_(*client::ClientInstance::Create(
             scenario.sim().runtime(),
@@ -39,12 +39,12 @@ class Member {
     (void)consumer_->Start(ctx_);
   }
   // Commits, and leaves the group.
-  ~Member() {
+  ~TestConsumer() {
     consumer_->Close(ctx_);
     client_->Close(ctx_);
   }
-  Member(const Member&) = delete;
-  Member& operator=(const Member&) = delete;
+  TestConsumer(const TestConsumer&) = delete;
+  TestConsumer& operator=(const TestConsumer&) = delete;
 
   // In the order of their coming, repetitions too.
   const std::vector<MessageId>& got() const { return got_; }

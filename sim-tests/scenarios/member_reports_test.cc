@@ -11,7 +11,7 @@ using testing::Not;
 // A member of "billing", with a client of its own.
 class BillingMember {
  public:
-  BillingMember(Desk& desk, std::string name, std::string_view tags, bool orderly = false)
+  BillingMember(MqadminDesk& desk, std::string name, std::string_view tags, bool orderly = false)
       : ctx_(desk.ctx()),
         client_(client::ClientInstance::Create(desk.sim().runtime(),
                                                {.name_servers = desk.cluster().name_server_list(),
@@ -42,14 +42,14 @@ class BillingMember {
   std::unique_ptr<client::PushConsumer> consumer_;
 };
 
-metrics::Scraped ScrapeFirstBroker(Desk& desk) {
+metrics::Scraped ScrapeFirstBroker(MqadminDesk& desk) {
   return metrics::Scrape(desk.ctx(), desk.sim().runtime(),
                          {desk.cluster().broker_machine(0).ip(), 5557});
 }
 
 // MQADMIN-31, METRICS-33.
 SIM_TEST(MemberReports, CountTheMessagesThatWaitForAMember) {
-  Desk desk(ctx, sim, {{"metricsExporterType", "PROM"}});
+  MqadminDesk desk(ctx, sim, {{"metricsExporterType", "PROM"}});
   const BillingMember stays(desk, "stays", "red");
   {
     const BillingMember restarts(desk, "restarts", "red||blue");
@@ -76,7 +76,7 @@ SIM_TEST(MemberReports, CountTheMessagesThatWaitForAMember) {
 
 // MQADMIN-31, METRICS-33.
 SIM_TEST(MemberReports, NameTheQueuesInWhichAnOrderedGroupWaits) {
-  Desk desk(ctx, sim, {{"metricsExporterType", "PROM"}});
+  MqadminDesk desk(ctx, sim, {{"metricsExporterType", "PROM"}});
   const BillingMember red(desk, "red", "red", /*orderly=*/true);
   const BillingMember blue(desk, "blue", "blue", /*orderly=*/true);
   // The member with the smaller id has the queues of broker-a.
@@ -98,7 +98,7 @@ SIM_TEST(MemberReports, NameTheQueuesInWhichAnOrderedGroupWaits) {
 
 // MQADMIN-31, METRICS-33.
 SIM_TEST(MemberReports, SayNothingOfMembersThatAreAlike) {
-  Desk desk(ctx, sim, {{"metricsExporterType", "PROM"}});
+  MqadminDesk desk(ctx, sim, {{"metricsExporterType", "PROM"}});
   const BillingMember one(desk, "one", "blue || red");
   const BillingMember two(desk, "two", "red||blue");
   desk.Put("one");

@@ -1,5 +1,5 @@
-// Desk is an operator with mqadmin in front of a cluster: two NameServers, broker-a and broker-b,
-// and the topic "orders" with two queues on each. On fibers of the test process.
+// MqadminDesk is an operator with mqadmin in front of a cluster: two NameServers, broker-a and
+// broker-b, and the topic "orders" with two queues on each. On fibers of the test process.
 #pragma once
 
 #include "apps/mqadmin/mqadmin.h"
@@ -55,13 +55,13 @@ inline void SaveForMqadmin(Context& ctx, sim::Simulation& sim, const std::string
   runtime::ReplaceFile(ctx, *directory, name, text).value();
 }
 
-class Desk : public Scenario {
+class MqadminDesk : public Scenario {
  public:
-  Desk(Context& own, sim::Simulation& simulation, KeyValues keys = {})
+  MqadminDesk(Context& own, sim::Simulation& simulation, KeyValues keys = {})
       : Scenario(own, simulation, {.broker_keys = std::move(keys)}) {
     Begin();
   }
-  ~Desk() { StopMember(); }
+  ~MqadminDesk() { StopMember(); }
 
   // $A and $B are the addresses of the brokers, $N and $M those of the NameServers.
   std::string With(std::string text) {

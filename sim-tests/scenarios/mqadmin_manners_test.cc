@@ -75,7 +75,7 @@ SIM_TEST(MqadminUsage, PrintsItsVersion) {
 
 // MQADMIN-9.
 SIM_TEST(MqadminUsage, TakesTheUsualNumbersForTheBeginningAndTheEndOfTime) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("one");
   for (const std::string range : {"-b 0 -e 9223372036854775807", "-b 1 -e 9999999999999"}) {
     EXPECT_THAT(desk.Ok("printMsg -t orders " + range), HasSubstr("BODY: one"));
@@ -100,7 +100,7 @@ SIM_TEST(MqadminUsage, HelpAndCompletionKnowEverySubcommand) {
 }
 
 SIM_TEST(MqadminUsage, ABrokersAddressIsEnoughAndAWordBehindASwitchIsNoted) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   EXPECT_EQ(RunMqadmin(ctx, sim, "", desk.With("updateTopic --brokerAddr=$A -topic bills")).code,
             0);
   EXPECT_THAT(desk.Refused(0, "topicList -c sim"), HasSubstr("'sim' has no effect"));
@@ -108,7 +108,7 @@ SIM_TEST(MqadminUsage, ABrokersAddressIsEnoughAndAWordBehindASwitchIsNoted) {
 
 // MQADMIN-4. Each line comes with a part of its answer.
 SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
-  Desk desk(ctx, sim, {{"traceTopicEnable", "true"}});
+  MqadminDesk desk(ctx, sim, {{"traceTopicEnable", "true"}});
   desk.Save("t.json", R"([{"topicName":"a"}])");
   desk.Save("g.json", R"([{"groupName":"y"}])");
   desk.Save("c.yaml", "topics: [{name: c}]");
@@ -216,7 +216,7 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
 
 // MQADMIN-3.
 SIM_TEST(MqadminFailures, AHungBrokerCostsOneDeadlineAndTheRestIsPrinted) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const std::string id = desk.Put("one").msg_id;
   desk.Commit(0);
   sim.Pause(desk.cluster().broker(1), minutes(10));
@@ -262,7 +262,7 @@ SIM_TEST(MqadminFailures, ADeletedTopicKeepsItsRouteToABrokerWithoutAMaster) {
 }
 
 SIM_TEST(MqadminFailures, OneNameServerIsEnoughToLookButNotToChange) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.cluster().KillNameServer(0);
   EXPECT_THAT(desk.Ok("topicList"), HasSubstr("orders"));
   EXPECT_THAT(desk.Refused(1, "wipeWritePerm -b broker-a"), desk.Has("$N"));
@@ -271,10 +271,10 @@ SIM_TEST(MqadminFailures, OneNameServerIsEnoughToLookButNotToChange) {
 
 // MQADMIN-5.
 SIM_TEST(MqadminText, NothingFromTheClusterSteersTheTerminal) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const std::string wild = "\x1b[2J\r\n\xc2\x9b\xe2\x80\xae\xff\xc0\x9bé";
-  client::Message message{.topic = Desk::kTopic, .body = Bytes::Copy(wild), .tags = wild};
-  desk.producer().Send(ctx, message, {.queue = Desk::Queue()}).value();
+  client::Message message{.topic = MqadminDesk::kTopic, .body = Bytes::Copy(wild), .tags = wild};
+  desk.producer().Send(ctx, message, {.queue = MqadminDesk::Queue()}).value();
   desk.SleepFor(seconds(1));
   for (const std::string line :
        {"printMsg -t orders", "queryMsgByOffset -t orders -b broker-a -i 0 -o 0 -f UTF-8"}) {
@@ -289,7 +289,7 @@ SIM_TEST(MqadminText, NothingFromTheClusterSteersTheTerminal) {
 
 // MQADMIN-5.
 SIM_TEST(MqadminText, AClientIdNamesNoFileElsewhere) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const auto odd = client::ClientInstance::Create(
                        sim.runtime(), {.name_servers = desk.cluster().name_server_list(),
                                        .instance_name = "/../../\x1bx"})

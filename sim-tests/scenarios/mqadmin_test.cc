@@ -14,7 +14,7 @@ using testing::HasSubstr;
 using testing::Not;
 
 SIM_TEST(MqadminBrokers, ShowsTheClusterAndItsCounters) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("one");
   const std::string list = desk.Ok("clusterList");
   EXPECT_THAT(list, HasSubstr("#Cluster Name #Broker Name #BID #Addr #Version #InTPS(LOAD)"));
@@ -28,7 +28,7 @@ SIM_TEST(MqadminBrokers, ShowsTheClusterAndItsCounters) {
 }
 
 SIM_TEST(MqadminBrokers, ChangesSettings) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   EXPECT_EQ(desk.Ok("updateBrokerConfig -c sim -k fileReservedTime -v 7"),
             desk.With("update broker config success, $A\nupdate broker config success, $B\n"));
   EXPECT_THAT(desk.Ok("getBrokerConfig -b $B"), HasSubstr("\nfileReservedTime = 7\n"));
@@ -42,7 +42,7 @@ SIM_TEST(MqadminBrokers, ChangesSettings) {
 
 // MQADMIN-8.
 SIM_TEST(MqadminBrokers, AnUnknownKeyFailsAndTheNearestIsNamed) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const MqadminRun run = desk.Run("updateBrokerConfig -b $A -k flushDisktype -v SYNC_FLUSH");
   EXPECT_EQ(run.code, 1);
   EXPECT_EQ(run.out, "");
@@ -54,7 +54,7 @@ SIM_TEST(MqadminBrokers, AnUnknownKeyFailsAndTheNearestIsNamed) {
 
 // MQADMIN-8: a script may delete the same thing twice.
 SIM_TEST(MqadminBrokers, DeletingWhatDoesNotExistSucceedsWithAWarning) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Ok("updateSubGroup -b $A -g billing");
   const std::pair<const char*, const char*> cases[] = {
       {"deleteTopic -c sim -t order", "topic order does not exist; did you mean orders?"},
@@ -72,7 +72,7 @@ SIM_TEST(MqadminBrokers, DeletingWhatDoesNotExistSucceedsWithAWarning) {
 
 // MQADMIN-8.
 SIM_TEST(MqadminBrokers, WhatOnlySomeServersKnowIsDeleted) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Ok("updateKvConfig -n $M -s space -k key -v 1");
   EXPECT_EQ(desk.Run("deleteKvConfig -s space -k key").err, "");
   desk.Ok("updateTopic -b $B -t bills");
@@ -83,10 +83,10 @@ SIM_TEST(MqadminBrokers, WhatOnlySomeServersKnowIsDeleted) {
 }
 
 SIM_TEST(MqadminBrokers, CleansUp) {
-  Desk desk(ctx, sim, {{"fileReservedTime", "0"}, {"deleteWhen", ""}});
+  MqadminDesk desk(ctx, sim, {{"fileReservedTime", "0"}, {"deleteWhen", ""}});
   for (int i = 0; i < 8; ++i) desk.Put(std::string(4000, 'x'));
   const auto first = [&] {
-    return client::FetchMinOffset(ctx, desk.client(), desk.With("$A"), Desk::Queue())->value;
+    return client::FetchMinOffset(ctx, desk.client(), desk.With("$A"), MqadminDesk::Queue())->value;
   };
   EXPECT_EQ(first(), 0);
   EXPECT_EQ(desk.Ok("deleteExpiredCommitLog"), "success\n");
@@ -174,7 +174,7 @@ SIM_TEST(MqadminBrokers, HaStatusFailsUntilTheRouteNamesTheLeader) {
 }
 
 SIM_TEST(MqadminNameServers, TakesABrokerOutOfRoutesAndBack) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   EXPECT_THAT(desk.Ok("wipeWritePerm -b broker-b"),
               desk.Has("broker[broker-b] in name server[$M] OK, "));
   EXPECT_THAT(desk.Ok("topicRoute -t orders -l"), desk.Has("broker-b {0=$B} 2 2 4\n"));
@@ -185,7 +185,7 @@ SIM_TEST(MqadminNameServers, TakesABrokerOutOfRoutesAndBack) {
 }
 
 SIM_TEST(MqadminNameServers, KeepsKeysAtEachOfThem) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   EXPECT_EQ(desk.Ok("updateKvConfig -s ORDER_TOPIC_CONFIG -k orders -v broker-a:1"),
             "create or update kv config to namespace success.\n");
   for (const std::string server : {"$N", "$M"}) {
@@ -205,7 +205,7 @@ SIM_TEST(MqadminNameServers, KeepsKeysAtEachOfThem) {
 }
 
 SIM_TEST(MqadminTopics, MakesChangesAndDeletesOne) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   EXPECT_EQ(desk.Ok("updateTopic -c sim -t bills -r 3 -a +message.type=FIFO"),
             desk.With("create topic to $A success.\ncreate topic to $B success.\nTopicConfig "
                       "[topicName=bills, readQueueNums=3, writeQueueNums=8, perm=RW-, "
@@ -237,14 +237,15 @@ SIM_TEST(MqadminTopics, MakesChangesAndDeletesOne) {
 
 // MQADMIN-12, MQADMIN-13.
 SIM_TEST(MqadminTopics, AnUpdateNamesWhatItHasResetAndTheUnreadMessagesOfRemovedQueues) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("one", 1);
   desk.Put("two", 1);
   EXPECT_THAT(desk.Run("updateTopic -b $A -t orders -r 1 -w 2").err,
               HasSubstr("they hold 2 messages"));
   EXPECT_EQ(desk.Run("updateTopic -b $A -t orders -r 16 -w 16 -p 4").err, "");
   desk.Commit(0);
-  client::UpdateConsumerOffset(ctx, desk.client(), desk.With("$A"), "billing", Desk::Queue(1), {1})
+  client::UpdateConsumerOffset(ctx, desk.client(), desk.With("$A"), "billing",
+                               MqadminDesk::Queue(1), {1})
       .value();
 
   const MqadminRun run = desk.Run("updateTopic -b $A -t orders -r 1");
@@ -262,7 +263,7 @@ SIM_TEST(MqadminTopics, AnUpdateNamesWhatItHasResetAndTheUnreadMessagesOfRemoved
 
 // MQADMIN-14.
 SIM_TEST(MqadminTopics, WithKeepAnUpdateChangesOnlyWhatItNames) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const auto at = [&](const char* broker) {
     return client::FetchTopicConfig(ctx, desk.client(), desk.With(broker), "bills");
   };
@@ -279,7 +280,7 @@ SIM_TEST(MqadminTopics, WithKeepAnUpdateChangesOnlyWhatItNames) {
 
 // MQADMIN-12, MQADMIN-14.
 SIM_TEST(MqadminGroups, AnUpdateNamesWhatItHasResetOrKeepsIt) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const auto at = [&](const char* broker) {
     return client::FetchGroupConfig(ctx, desk.client(), desk.With(broker), "billing").value();
   };
@@ -297,7 +298,7 @@ SIM_TEST(MqadminGroups, AnUpdateNamesWhatItHasResetOrKeepsIt) {
 }
 
 SIM_TEST(MqadminTopics, ShowsQueuesAndTheirReaders) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("one", 1);
   desk.Commit(0);
   EXPECT_THAT(desk.Ok("topicStatus -t orders"),
@@ -311,7 +312,7 @@ SIM_TEST(MqadminTopics, ShowsQueuesAndTheirReaders) {
 
 // The files are as Notepad saves them. Their entries are more than a broker tells in one answer.
 SIM_TEST(MqadminTopics, MakesListsAndExportsThem) {
-  Desk desk(ctx, sim, {{"splitMetadataSize", "2"}});
+  MqadminDesk desk(ctx, sim, {{"splitMetadataSize", "2"}});
   desk.Save(
       "t.json",
       "\xef\xbb\xbf[{\"topicName\":\"a\",\"readQueueNums\":3},\r\n{\"topicName\":\"z\"}]\r\n");
@@ -337,7 +338,7 @@ SIM_TEST(MqadminTopics, MakesListsAndExportsThem) {
 }
 
 SIM_TEST(MqadminGroups, MakesShowsAndDeletesOne) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   EXPECT_THAT(
       desk.Ok(R"(updateSubGroup -c sim -g billing -r 3 -p {"type":"EXPONENTIAL"})"),
       desk.Has("to $B success.\nSubscriptionGroupConfig{groupName=billing, consumeEnable=true, "));
@@ -365,7 +366,7 @@ SIM_TEST(MqadminGroups, MakesShowsAndDeletesOne) {
 }
 
 SIM_TEST(MqadminGroups, ShowsLag) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   for (const char* body : {"a", "b", "c"}) desk.Put(body);
   desk.Commit(1);
   const std::string progress = desk.Ok("consumerProgress -g billing");
@@ -386,7 +387,7 @@ SIM_TEST(MqadminGroups, ShowsLag) {
 }
 
 SIM_TEST(MqadminGroups, ShowsClients) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("one");
   desk.Commit(0);
   EXPECT_THAT(desk.Refused(1, "consumerConnection -g billing"), HasSubstr("has no member online"));
@@ -414,7 +415,7 @@ SIM_TEST(MqadminGroups, ShowsClients) {
 
 // MQADMIN-6.
 SIM_TEST(MqadminOffsets, MovesAGroupWithoutMembers) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("a");
   const std::string then = fmt::to_string(sim.runtime().clock().WallNow().ms - 500);
   for (const char* body : {"b", "c"}) desk.Put(body);
@@ -445,7 +446,7 @@ SIM_TEST(MqadminOffsets, MovesAGroupWithoutMembers) {
 
 // MQADMIN-11.
 SIM_TEST(MqadminOffsets, AResetWithoutForceSkipsNoPoppedMessageThatLacksItsAck) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("a");
   const std::string then = fmt::to_string(sim.runtime().clock().WallNow().ms - 500);
   for (const char* body : {"b", "c"}) desk.Put(body);
@@ -467,7 +468,7 @@ SIM_TEST(MqadminOffsets, AResetWithoutForceSkipsNoPoppedMessageThatLacksItsAck) 
 
 // MQADMIN-11.
 SIM_TEST(MqadminOffsets, ACloneRightAfterAResetTakesEffect) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   for (const char* body : {"a", "b", "c"}) desk.Put(body);
   desk.Commit(1);
   desk.Ok("updateSubGroup -c sim -g copy");
@@ -499,7 +500,7 @@ SIM_TEST(MqadminOffsets, ACloneFailsAtABrokerWithoutAMaster) {
 
 // MQADMIN-11.
 SIM_TEST(MqadminOffsets, AResetLeavesOutQueuesThatAreOnlyWritten) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("a", 0);
   desk.Put("b", 1);
   desk.Commit(0);
@@ -513,7 +514,7 @@ SIM_TEST(MqadminOffsets, AResetLeavesOutQueuesThatAreOnlyWritten) {
 
 // MQADMIN-9.
 SIM_TEST(MqadminOffsets, SecondsMoveNoGroupAndTheDateThatWasUnderstoodIsShown) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("a");
   desk.Commit(1);
   const std::string reset = "resetOffsetByTime -g billing -t orders -s ";
@@ -531,7 +532,7 @@ SIM_TEST(MqadminOffsets, SecondsMoveNoGroupAndTheDateThatWasUnderstoodIsShown) {
 }
 
 SIM_TEST(MqadminOffsets, MovesMembersThatRun) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   for (const char* body : {"a", "b"}) desk.Put(body);
   desk.StartMember();
   desk.Ok("resetOffsetByTime -g billing -t orders -s 1971-01-01#00:00:00:000");
@@ -542,7 +543,7 @@ SIM_TEST(MqadminOffsets, MovesMembersThatRun) {
 }
 
 SIM_TEST(MqadminMessages, FindsOneAndTellsWhoHasConsumedIt) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const client::SendResult red = desk.Put("\xc4\xe3\xba\xc3");
   const client::SendResult blue = desk.Put("two", 0, "blue");
   const std::string shown = desk.Ok("queryMsgById -f GBK -i " + red.offset_msg_id);
@@ -572,14 +573,14 @@ SIM_TEST(MqadminMessages, FindsOneAndTellsWhoHasConsumedIt) {
 
 // MQADMIN-6: the place is that of a message, the address that of no broker.
 SIM_TEST(MqadminMessages, DialsNoAddressOfAnId) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const std::string id = "0A636363" + desk.Put("one").offset_msg_id.substr(8);
   EXPECT_EQ(desk.Refused(1, "queryMsgById -t orders -i " + id),
             "mqadmin queryMsgById: topic orders has no message " + id + "\n");
 }
 
 SIM_TEST(MqadminMessages, HandsOneOverOrSendsItAgain) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const std::string query = "queryMsgById -t orders -i " + desk.Put("one").offset_msg_id;
   desk.StartMember();
   EXPECT_THAT(desk.Ok(query + " -g billing -d " + desk.client().client_id()),
@@ -590,13 +591,13 @@ SIM_TEST(MqadminMessages, HandsOneOverOrSendsItAgain) {
 }
 
 SIM_TEST(MqadminMessages, SendsNoCopyOfABodyThatItCannotDecompress) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   auto request =
       client::MakeSendRequest(ctx, sim.runtime(), desk.client().uniq_ids(), {.group = "senders"},
-                              {.topic = Desk::kTopic, .body = Bytes::Copy("no zlib")})
+                              {.topic = MqadminDesk::kTopic, .body = Bytes::Copy("no zlib")})
           .value();
   request.header.sys_flag |= wire::kCompressedFlag;
-  desk.client().Call(ctx, desk.With("$A"), request.For(Desk::Queue())).value();
+  desk.client().Call(ctx, desk.With("$A"), request.For(MqadminDesk::Queue())).value();
   desk.SleepFor(seconds(1));
 
   EXPECT_THAT(desk.Refused(1, "queryMsgById -t orders -s true -i " + request.msg_id),
@@ -604,7 +605,7 @@ SIM_TEST(MqadminMessages, SendsNoCopyOfABodyThatItCannotDecompress) {
 }
 
 SIM_TEST(MqadminMessages, SendsOneAndShowsItsTrace) {
-  Desk desk(ctx, sim, {{"traceTopicEnable", "true"}});
+  MqadminDesk desk(ctx, sim, {{"traceTopicEnable", "true"}});
   const auto traced = client::ClientInstance::Create(
                           sim.runtime(), {.name_servers = desk.cluster().name_server_list(),
                                           .trace_topic = "RMQ_SYS_TRACE_TOPIC"})
@@ -630,7 +631,7 @@ SIM_TEST(MqadminMessages, SendsOneAndShowsItsTrace) {
 
 // MQADMIN-6.
 SIM_TEST(MqadminMessages, ReadsQueuesWithoutAGroup) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Put("a");
   const std::string then = fmt::to_string(sim.runtime().clock().WallNow().ms - 500);
   for (int i = 0; i < 40; ++i) desk.Put("b", 0, "blue");
@@ -659,7 +660,7 @@ SIM_TEST(MqadminMessages, ReadsQueuesWithoutAGroup) {
 }
 
 SIM_TEST(MqadminMessages, TimesSends) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   EXPECT_THAT(desk.Ok("sendMsgStatus -b broker-b -c 2"),
               ContainsRegex("^(rt=[0-9]+ms, SendResult=.*SEND_OK.*broker-b.*\n){2}$"));
   EXPECT_THAT(desk.Ok("checkMsgSendRT -t orders -a 3"),

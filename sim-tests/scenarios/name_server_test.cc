@@ -79,7 +79,7 @@ SIM_TEST(NameServerScenario, ABrokerThatRegistersAsItExpiresIsShown) {
 SIM_TEST_SEEDS(NameServerScenario, ARollingRestartIsNotNoticedByClients, 4) {
   Scenario town(ctx, sim, {.name_servers = 2, .brokers = 2, .sync_flush = true});
   town.Begin();
-  Member member(town, {.group = "group"});
+  TestConsumer member(town, {.group = "group"});
   std::vector<MessageId> sent;
   const auto send = [&] {
     const auto number = static_cast<int>(sent.size());
@@ -180,7 +180,7 @@ SIM_TEST_SEEDS(NameServerScenario, ATopicThatIsMadeAgainBeginsAnew, 2) {
   town.Begin();
   for (const MessageId& id : Numbered("old", 10)) EXPECT_TRUE(town.Send(id));
   {
-    Member member(town, {.group = "group"});
+    TestConsumer member(town, {.group = "group"});
     EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.HasAll(Numbered("old", 10)); }));
   }
   DeleteTopic(town, {0});
@@ -193,7 +193,7 @@ SIM_TEST_SEEDS(NameServerScenario, ATopicThatIsMadeAgainBeginsAnew, 2) {
   town.SleepFor(seconds(1));
   town.oracle().MayLoseSuffix(Cluster::BrokerName(0));  // Offsets mean other messages now.
   for (const MessageId& id : Numbered("new", 3)) EXPECT_TRUE(town.Send(id));
-  Member member(town, {.group = "group"});
+  TestConsumer member(town, {.group = "group"});
   town.SleepFor(seconds(40));
   EXPECT_THAT(member.got(), ElementsAre("new-0", "new-1", "new-2"));
   EXPECT_THAT(town.Read(), ElementsAre("new-0", "new-1", "new-2"));
@@ -203,7 +203,7 @@ SIM_TEST_SEEDS(NameServerScenario, ATopicThatIsMadeAgainBeginsAnew, 2) {
 SIM_TEST_SEEDS(NameServerScenario, ALiveMemberGetsAllOfATopicThatIsMadeAgain, 6) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1, .sync_flush = true});
   town.Begin();
-  Member member(town, {.group = "group"});
+  TestConsumer member(town, {.group = "group"});
   std::vector<MessageId> expected = Numbered("old", 10);
   for (const MessageId& id : expected) EXPECT_TRUE(town.Send(id));
   EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.HasAll(expected); }));
@@ -229,7 +229,7 @@ SIM_TEST(NameServerScenario, ADeletedTopicOfABrokerThatWasAwayIsNotConsumedAgain
     EXPECT_TRUE(town.Send(old[i], Scenario::Queue(0, static_cast<int>(i % 2))));
   }
   {
-    Member member(town, {.group = "group"});
+    TestConsumer member(town, {.group = "group"});
     EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.HasAll(old); }));
   }
   town.SleepFor(seconds(10));
@@ -240,7 +240,7 @@ SIM_TEST(NameServerScenario, ADeletedTopicOfABrokerThatWasAwayIsNotConsumedAgain
   ASSERT_TRUE(town.StartBroker(1));
   for (int i = 0; i < 2; ++i) EXPECT_TRUE(RouteGetsRight(town, i, seconds(40)));
 
-  Member member(town, {.group = "group"});
+  TestConsumer member(town, {.group = "group"});
   std::vector<MessageId> fresh;
   for (int i = 0; i < 6; ++i) {
     fresh.push_back(fmt::format("new-{}", i));

@@ -52,7 +52,7 @@ class Sender {
 // and afterwards every queue is read.
 void BreakAndHeal(Scenario& town, const auto& begin_fault, const auto& end_fault) {
   town.Begin();
-  Member member(town, {.group = "group"});
+  TestConsumer member(town, {.group = "group"});
   Sender sender(town);
   sender.SendFor(seconds(5));
   EXPECT_TRUE(WaitUntil(town.ctx(), seconds(30), [&] { return member.HasAll(sender.sent()); }));

@@ -133,8 +133,8 @@ SIM_TEST(OffsetScenario, APowerCutTakesNoMoreThanTheLastCommits) {
 SIM_TEST_SEEDS(OffsetScenario, ALostLockTakesNobodyBackToTheBegin, 6) {
   Scenario town(ctx, sim, OneBrokerThatPersistsOften());
   town.Begin(2);
-  Member one(town, {.group = "group", .orderly = true, .persist_interval = seconds(1)});
-  Member two(town, {.group = "group", .orderly = true, .persist_interval = seconds(1)});
+  TestConsumer one(town, {.group = "group", .orderly = true, .persist_interval = seconds(1)});
+  TestConsumer two(town, {.group = "group", .orderly = true, .persist_interval = seconds(1)});
   town.SleepFor(seconds(30));
   std::vector<MessageId> sent;
   constexpr int kRounds = 4;
@@ -174,11 +174,11 @@ SIM_TEST_SEEDS(OffsetScenario, AnOffsetThatCannotBeReadIsNotTakenForNone, 15) {
   const std::vector<MessageId> old = Numbered("old", 10);
   for (const MessageId& id : old) EXPECT_TRUE(town.Send(id));
   {
-    Member member(town, {.group = "group"});
+    TestConsumer member(town, {.group = "group"});
     EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.HasAll(old); }));
   }
   sim.Clog(sim.test_machine(), town.machine(), seconds(sim.seed()));
-  Member member(town, {.group = "group"});
+  TestConsumer member(town, {.group = "group"});
   town.SleepFor(seconds(50));
   EXPECT_TRUE(town.Send("new"));
   EXPECT_TRUE(WaitUntil(ctx, seconds(30), [&] { return member.Has("new"); }));

@@ -4,25 +4,25 @@
 namespace rmq::simtest {
 namespace {
 
-using StreamPtr = std::shared_ptr<proxy::TestClient::Stream>;
+using GrpcStream = std::shared_ptr<proxy::TestClient::Stream>;
 
 // It does not wait for the response, so the calls that a test begins in a row leave together.
-StreamPtr BeginCall(ProxyScenario& s, std::string_view method,
-                    const google::protobuf::MessageLite& request) {
-  StreamPtr stream = s.first->Open(s.limited, method).value();
+GrpcStream BeginCall(ProxyScenario& s, std::string_view method,
+                     const google::protobuf::MessageLite& request) {
+  GrpcStream stream = s.first->Open(s.limited, method).value();
   stream->call().Write(proxy::Framed(request));
   stream->call().Finish();
   return stream;
 }
 
 template <typename Response>
-Response ResponseOf(ProxyScenario& s, const StreamPtr& stream) {
+Response ResponseOf(ProxyScenario& s, const GrpcStream& stream) {
   Response response;
   EXPECT_TRUE(response.ParseFromString(stream->Next(s.limited).value().value_or("")));
   return response;
 }
 
-StreamPtr BeginSend(ProxyScenario& s, std::string_view topic, const std::string& body) {
+GrpcStream BeginSend(ProxyScenario& s, std::string_view topic, const std::string& body) {
   v2::SendMessageRequest request;
   v2::Message& message = *request.add_messages() = proxy::MakeTestMessage(topic, body, body);
   message.mutable_system_properties()->set_message_group("customer-7");
@@ -33,7 +33,7 @@ StreamPtr BeginSend(ProxyScenario& s, std::string_view topic, const std::string&
 SIM_TEST_SEEDS(ProxyPipeline, KeepsTheOrderOfSendsWhileTheirTopicIsLookedUp, /*seeds=*/5) {
   ProxyScenario s(ctx, sim);
   s.SetType("ledger", "FIFO");
-  std::vector<StreamPtr> sends;
+  std::vector<GrpcStream> sends;
   for (int i = 0; i < 100; ++i) {
     sends.push_back(BeginSend(s, "ledger", std::to_string(i)));
     s.SleepFor(microseconds(100));
@@ -49,12 +49,12 @@ SIM_TEST(ProxyPipeline, GivesEachSendOfOneReadItsOwnStatus) {
   ProxyScenario s(ctx, sim);
   s.SetType("ledger", "FIFO");
   s.SetType("plain", "NORMAL");
-  const std::vector<StreamPtr> sends = {
+  const std::vector<GrpcStream> sends = {
       BeginSend(s, "ledger", "a"), BeginSend(s, "plain", "b"), BeginSend(s, "no topic", "c"),
       BeginCall(s, "SendMessage", v2::SendMessageRequest()), BeginSend(s, "ledger", "d")};
   std::vector<v2::Code> codes;
   codes.reserve(sends.size());
-  for (const StreamPtr& send : sends) {
+  for (const GrpcStream& send : sends) {
     codes.push_back(ResponseOf<v2::SendMessageResponse>(s, send).status().code());
   }
   EXPECT_THAT(codes, testing::ElementsAre(v2::OK, v2::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
@@ -72,11 +72,11 @@ SIM_TEST(ProxyPipeline, GivesEachEntryOfAnAckItsOwnStatus) {
   v2::AckMessageRequest ack;
   ack.mutable_group()->set_name(ProxyScenario::kGroup);
   ack.mutable_topic()->set_name(Scenario::kTopic);
-  const StreamPtr without_entries = BeginCall(s, "AckMessage", ack);
+  const GrpcStream without_entries = BeginCall(s, "AckMessage", ack);
   ack.add_entries()->set_receipt_handle("no handle");
-  const StreamPtr only_bad = BeginCall(s, "AckMessage", ack);
+  const GrpcStream only_bad = BeginCall(s, "AckMessage", ack);
   ack.add_entries()->set_receipt_handle(received.messages[0].system_properties().receipt_handle());
-  const StreamPtr both = BeginCall(s, "AckMessage", ack);
+  const GrpcStream both = BeginCall(s, "AckMessage", ack);
 
   EXPECT_EQ(ResponseOf<v2::AckMessageResponse>(s, without_entries).status().code(),
             v2::BAD_REQUEST);

@@ -51,7 +51,7 @@ SIM_TEST_SEEDS(RetentionScenario, AFullDiskTakesNothingInSilenceAndIsWritableAga
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1, .broker_keys = Keys()});
   town.Begin(1);
   town.SetPadding(kPadding);
-  Member member(town, {.group = "fast", .persist_interval = seconds(1)});
+  TestConsumer member(town, {.group = "fast", .persist_interval = seconds(1)});
   const std::vector<MessageId> all = Numbered("m", 400);
   for (const MessageId& id : all) ASSERT_TRUE(town.Send(id));
   ASSERT_TRUE(town.reader().Commit(ctx, Scenario::Queue(), QueueOffset{3}).has_value());

@@ -89,7 +89,7 @@ SIM_TEST_SEEDS(TransactionScenario, WhatIsInTheBooksIsDeliveredAndNothingElse, 5
        .broker_keys = {{"transactionTimeOut", "2000"}, {"transactionCheckInterval", "3000"}}});
   town.Begin();
   Books books(town.oracle());
-  Member member(town, {.group = "billing"});
+  TestConsumer member(town, {.group = "billing"});
   sim::Machine& machine = sim.AddMachine("shop");
   const std::string name_servers = town.cluster().name_server_list();
   const auto open_shop = [&](std::string name, bool sells) -> sim::Process& {

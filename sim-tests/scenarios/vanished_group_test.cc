@@ -9,14 +9,14 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-void CrashBrokerB(Desk& desk) {
+void CrashBrokerB(MqadminDesk& desk) {
   desk.cluster().KillBroker(1);
   desk.SleepFor(seconds(5));
 }
 
 // MQADMIN-15.
 SIM_TEST(VanishedGroup, EachChangeOfTheClusterNamesItAndFails) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Commit(0);
   desk.Ok("updateSubGroup -c sim -g copy");
   desk.Save("topics", R"([{"topicName":"listed"}])");
@@ -47,7 +47,7 @@ SIM_TEST(VanishedGroup, EachChangeOfTheClusterNamesItAndFails) {
 
 // MQADMIN-15, NS-31.
 SIM_TEST(VanishedGroup, ATopicStaysDeletedIfTheChangeIsRepeatedUntilItSucceeds) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   ASSERT_TRUE(desk.StopBroker(1));
   EXPECT_THAT(desk.Refused(1, "deleteTopic -c sim -t orders"), HasSubstr("broker-b vanished"));
 
@@ -62,7 +62,7 @@ SIM_TEST(VanishedGroup, ATopicStaysDeletedIfTheChangeIsRepeatedUntilItSucceeds) 
 
 // MQADMIN-15.
 SIM_TEST(VanishedGroup, KeepsItsQueuesOfAnOrderedTopic) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Ok("updateTopic -c sim -t ledger -o true -r 2 -w 2");
   CrashBrokerB(desk);
 
@@ -73,7 +73,7 @@ SIM_TEST(VanishedGroup, KeepsItsQueuesOfAnOrderedTopic) {
 
 // MQADMIN-16.
 SIM_TEST(VanishedGroup, ReportsNameItOnceAndSucceed) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   desk.Commit(0);
   CrashBrokerB(desk);
 
@@ -92,7 +92,7 @@ SIM_TEST(VanishedGroup, ReportsNameItOnceAndSucceed) {
 }
 
 void ExpectRememberedAfterRestartOf(Context& ctx, sim::Simulation& sim, int restarted) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   CrashBrokerB(desk);
   desk.cluster().KillNameServer(restarted);
   EXPECT_THAT(desk.Refused(1, "updateTopic -c sim -t bills"), HasSubstr("broker-b vanished"));
@@ -114,7 +114,7 @@ SIM_TEST(VanishedGroup, IsRememberedThoughTheSecondNameServerRestarts) {
 
 // MQADMIN-15.
 SIM_TEST(VanishedGroup, ASilentNameServerCostsOneSecond) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   const std::string nobody = Endpoint{sim.test_machine().ip(), 9999}.ToString();
   const auto deaf = sim.runtime().network().Listen(ctx, {sim.test_machine().ip(), 9999}).value();
   const Tick began = ctx.Now();
@@ -126,7 +126,7 @@ SIM_TEST(VanishedGroup, ASilentNameServerCostsOneSecond) {
 
 // MQADMIN-17, NS-33.
 SIM_TEST(VanishedGroup, IsForgottenByACommandThatRefusesARegisteredGroup) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   CrashBrokerB(desk);
   EXPECT_THAT(desk.Refused(1, "forgetBrokerGroup -c sim -b broker-a"), HasSubstr("is registered"));
   const wire::ForgetBrokerGroupRequestHeader header{.cluster = "sim", .broker_name = "broker-a"};
@@ -154,7 +154,7 @@ SIM_TEST(VanishedGroup, IsForgottenByACommandThatRefusesARegisteredGroup) {
 
 // NS-31, NS-32.
 SIM_TEST(VanishedGroup, IsHiddenFromApachesRequestAndCanBeTurnedOff) {
-  Desk desk(ctx, sim);
+  MqadminDesk desk(ctx, sim);
   CrashBrokerB(desk);
 
   const auto plain =

@@ -9,7 +9,7 @@
 namespace rmq::sim {
 namespace {
 
-constexpr uint64_t kSeeds = 4;
+constexpr uint64_t kSeedsOfACase = 4;
 
 class Nowhere final : public LogSink {
  public:
@@ -46,7 +46,8 @@ void RunCase(const runtime::ConformanceCase& each, uint64_t seed) {
 int main(int argc, char** argv) {
   testing::InitGoogleTest(&argc, argv);
   const auto run = [](const rmq::runtime::ConformanceCase& each) {
-    for (uint64_t seed = 1; seed <= rmq::sim::kSeeds && !testing::Test::HasFailure(); ++seed) {
+    for (uint64_t seed = 1; seed <= rmq::sim::kSeedsOfACase && !testing::Test::HasFailure();
+         ++seed) {
       rmq::sim::RunCase(each, seed);
     }
   };
