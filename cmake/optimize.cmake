@@ -8,10 +8,13 @@ endif()
 set(profile ${PROJECT_SOURCE_DIR}/build/profile)
 set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/relative_paths)
 target_compile_options(rmq_options INTERFACE -fprofile-prefix-path=${CMAKE_BINARY_DIR})
+# The code of sim-tests only drives and judges the servers, so it gets no profile and less optimization.
+set(is_harness $<PATH:IS_PREFIX,${PROJECT_SOURCE_DIR}/sim-tests,$<TARGET_PROPERTY:SOURCE_DIR>>)
 
 if(RMQ_PROFILE STREQUAL "write")
   # The simulator has one thread.
-  target_compile_options(rmq_options INTERFACE -fprofile-generate=${profile} -fprofile-update=single)
+  set(with_counters -fprofile-generate=${profile} -fprofile-update=single)
+  target_compile_options(rmq_options INTERFACE "$<IF:${is_harness},-O1,${with_counters}>")
   target_link_options(rmq_options INTERFACE -fprofile-generate)
   return()
 endif()
@@ -19,14 +22,17 @@ endif()
 if(NOT EXISTS ${profile}/complete.h)
   message(FATAL_ERROR "There is no profile in ${profile}: run tools/dev/train")
 endif()
-target_compile_options(rmq_options INTERFACE
+set(by_profile
   -fprofile-use=${profile}
+  # The fibers of a killed process never return, so more calls enter their functions than leave them.
+  -fprofile-correction
   # A new profile compiles everything again.
-  -include ${profile}/complete.h
+  -include${profile}/complete.h
   # What the simulator doesn't run, as sockets, is compiled as ever. So is what differs on arm64.
   -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
   # Objects also have machine code: for the client library, and for the programs that are only linked.
   -flto -ffat-lto-objects)
+target_compile_options(rmq_options INTERFACE "$<IF:${is_harness},-O2,${by_profile}>")
 target_link_options(rmq_options INTERFACE
   $<IF:$<IN_LIST:$<TARGET_PROPERTY:NAME>,mqbroker$<SEMICOLON>mqproxy$<SEMICOLON>mqstandalone>,-flto=auto,-fno-lto>
   -Wno-stringop-overflow -Wno-stringop-overread)
