@@ -1,6 +1,6 @@
 # Targets are made by rmq_library, rmq_test, rmq_program and rmq_fuzz.
-# Without RMQ_TESTS they make no tests and no libraries FOR_TESTS. With RMQ_CLIENT_ONLY they also make
-# no programs.
+# Without RMQ_TESTS they make no tests and no libraries FOR_TESTS or OF_TESTS. With RMQ_CLIENT_ONLY
+# they also make no programs. The word UNIT in a list of SRCS begins a new unit (units.cmake).
 
 # What every target of ours is compiled with.
 add_library(rmq_options INTERFACE)
@@ -68,78 +68,102 @@ find_program(RMQ_MOLD mold)
 if(RMQ_MOLD AND PROJECT_IS_TOP_LEVEL)
   target_link_options(rmq_options INTERFACE -fuse-ld=mold)
 endif()
+# jemalloc takes a quarter off the time of a simulated cluster. Sanitizers bring their own allocator.
+if(NOT RMQ_SANITIZE AND NOT RMQ_FUZZ AND NOT RMQ_COVERAGE)
+  set(RMQ_ALLOCATOR jemalloc)
+endif()
 
 # Optimizing a test takes longer than the test.
 set(RMQ_TEST_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
 
 include(${CMAKE_CURRENT_LIST_DIR}/precompile.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
 
 # rmq_library(NAME store SRCS a.cc DEPS rmq::wire): the static library rmq_store, alias rmq::store.
 # DEPS are what its headers need and must agree with the layer table (tools/check layers);
-# PRIVATE are third-party libraries its sources need.
+# PRIVATE are third-party libraries its sources need. With OF_TESTS, it is compiled as a test is.
 function(rmq_library)
-  cmake_parse_arguments(ARG "FOR_TESTS" "NAME" "SRCS;DEPS;PRIVATE" ${ARGN})
-  if(ARG_FOR_TESTS AND NOT RMQ_TESTS)
+  cmake_parse_arguments(ARG "FOR_TESTS;OF_TESTS" "NAME" "SRCS;DEPS;PRIVATE" ${ARGN})
+  if((ARG_FOR_TESTS OR ARG_OF_TESTS) AND NOT RMQ_TESTS)
     return()
   endif()
-  add_library(rmq_${ARG_NAME} STATIC ${ARG_SRCS})
-  add_library(rmq::${ARG_NAME} ALIAS rmq_${ARG_NAME})
-  target_link_libraries(rmq_${ARG_NAME} PUBLIC rmq_options ${RMQ_FMT} ${ARG_DEPS} PRIVATE ${ARG_PRIVATE})
-  rmq_precompile(rmq_${ARG_NAME} product)
-  # With sanitizers, optimizing more than doubles the time to compile. It pays where tests spend their time.
-  if(RMQ_SANITIZE AND ARG_NAME MATCHES "^(base|runtime|sim|store|wire)$")
-    target_compile_options(rmq_${ARG_NAME} PRIVATE -O1)
+  set(target rmq_${ARG_NAME})
+  add_library(${target} STATIC)
+  add_library(rmq::${ARG_NAME} ALIAS ${target})
+  rmq_add_units(${target} ${ARG_SRCS})
+  target_link_libraries(${target} PUBLIC rmq_options ${RMQ_FMT} ${ARG_DEPS} PRIVATE ${ARG_PRIVATE})
+  if(ARG_OF_TESTS)
+    rmq_compile_as_test(${target})
+  elseif(ARG_NAME IN_LIST RMQ_OPTIMIZED_LIBRARIES)
+    target_compile_options(${target} PRIVATE -O1)
+    rmq_precompile(${target} optimized)
+  else()
+    rmq_precompile(${target} product)
   endif()
 endfunction()
 
 function(rmq_compile_as_test target)
-  target_compile_options(${target} PRIVATE ${RMQ_TEST_OPTIONS})
+  target_link_libraries(${target} PRIVATE GTest::gmock)
+  target_compile_options(${target} PRIVATE ${RMQ_TEST_OPTIONS}
+    # RapidCheck uses std::aligned_storage.
+    $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
   rmq_precompile(${target} test)
-  set_target_properties(${target} PROPERTIES RMQ_IS_TEST ON UNITY_BUILD_BATCH_SIZE 16)
+  set_target_properties(${target} PROPERTIES RMQ_IS_TEST ON)
 endfunction()
 
 # A test's label is its folder: `store` for src/store, else the first folder, such as `sim-tests`.
-function(rmq_label_test name)
+# tools/test_change chooses tests by that label and by the program that they need.
+function(rmq_label_test name program)
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
   string(REGEX REPLACE "^(src/)?([^/]+).*" "\\2" label ${folder})
-  set_tests_properties(${name} PROPERTIES LABELS ${label})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} REQUIRED_FILES $<TARGET_FILE:${program}>)
 endfunction()
 
-# rmq_test(NAME store_test SRCS a_test.cc DEPS rmq::store): a GoogleTest program, one ctest entry.
+# rmq_test(NAME store_test SRCS a_test.cc DEPS rmq::store): a GoogleTest program. It is one entry of
+# ctest, or with SHARDS 2 the entries store_test.0 and store_test.1, which share its tests.
 function(rmq_test)
   if(NOT RMQ_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "" "NAME;TIMEOUT" "SRCS;DEPS" ${ARGN})
-  add_executable(${ARG_NAME} ${ARG_SRCS})
+  cmake_parse_arguments(ARG "" "NAME;SHARDS" "SRCS;DEPS;ENVIRONMENT" ${ARGN})
+  add_executable(${ARG_NAME})
+  rmq_add_units(${ARG_NAME} ${ARG_SRCS})
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS} rmq::source_path_for_test
-    GTest::gmock GTest::gtest_main)
+    GTest::gtest_main ${RMQ_ALLOCATOR})
   rmq_compile_as_test(${ARG_NAME})
-  add_test(NAME ${ARG_NAME} COMMAND ${ARG_NAME} --gtest_brief=1)
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
+  if(NOT ARG_SHARDS)
+    rmq_add_test_entry(${ARG_NAME} ${ARG_NAME} ${ARG_ENVIRONMENT})
+    return()
   endif()
-  if(RMQ_SANITIZE)
-    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 4")  # It makes code that much slower, or more.
-  endif()
-  set_tests_properties(${ARG_NAME} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
-  rmq_label_test(${ARG_NAME})
+  math(EXPR last "${ARG_SHARDS} - 1")
+  foreach(shard RANGE ${last})
+    rmq_add_test_entry(${ARG_NAME}.${shard} ${ARG_NAME} ${ARG_ENVIRONMENT}
+      GTEST_TOTAL_SHARDS=${ARG_SHARDS} GTEST_SHARD_INDEX=${shard})
+    set_tests_properties(${ARG_NAME}.${shard} PROPERTIES COST ${ARG_SHARDS})  # Long programs begin first.
+  endforeach()
 endfunction()
 
-# rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::broker): a program in build/<preset>/bin. Its
-# allocator is jemalloc, which takes a quarter off the time of a simulated cluster; sanitizers bring
-# their own.
+# The further arguments are the entry's environment.
+function(rmq_add_test_entry name program)
+  add_test(NAME ${name} COMMAND ${program} --gtest_brief=1)
+  set(timeout 900)
+  if(RMQ_SANITIZE)
+    math(EXPR timeout "${timeout} * 4")  # It makes code that much slower, or more.
+  endif()
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} ENVIRONMENT "${ARGN}")
+  rmq_label_test(${name} ${program})
+endfunction()
+
+# rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::broker): a program in build/<preset>/bin.
 function(rmq_program)
   if(RMQ_CLIENT_ONLY)
     return()
   endif()
   cmake_parse_arguments(ARG "" "NAME" "SRCS;DEPS" ${ARGN})
-  add_executable(${ARG_NAME} ${ARG_SRCS})
-  target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})
+  add_executable(${ARG_NAME})
+  rmq_add_units(${ARG_NAME} ${ARG_SRCS})
+  target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS} ${RMQ_ALLOCATOR})
   rmq_precompile(${ARG_NAME} product)
-  if(NOT RMQ_SANITIZE AND NOT RMQ_FUZZ AND NOT RMQ_COVERAGE)
-    target_link_libraries(${ARG_NAME} PRIVATE jemalloc)
-  endif()
   if(RMQ_ARCHIVE)
     target_link_libraries(${ARG_NAME} PRIVATE rmq_static_program)
   endif()
@@ -150,15 +174,15 @@ endfunction()
 # fuzz preset; in an ordinary build the same source with a main that replays corpus/<NAME>.
 function(rmq_fuzz)
   cmake_parse_arguments(ARG "" "NAME" "SRCS;DEPS" ${ARGN})
+  add_executable(${ARG_NAME})
+  rmq_add_units(${ARG_NAME} ${ARG_SRCS})
+  rmq_precompile(${ARG_NAME} product)
   if(RMQ_FUZZ)
-    add_executable(${ARG_NAME} ${ARG_SRCS})
     target_link_options(${ARG_NAME} PRIVATE -fsanitize=fuzzer)
   else()
-    add_executable(${ARG_NAME} ${ARG_SRCS} ${PROJECT_SOURCE_DIR}/fuzz/replay_main.cc)
-    target_compile_options(${ARG_NAME} PRIVATE ${RMQ_TEST_OPTIONS})
-    rmq_precompile(${ARG_NAME} fuzz)
+    target_link_libraries(${ARG_NAME} PRIVATE rmq::fuzz_replay)
     add_test(NAME ${ARG_NAME} COMMAND ${ARG_NAME} ${PROJECT_SOURCE_DIR}/fuzz/corpus/${ARG_NAME})
-    rmq_label_test(${ARG_NAME})
+    rmq_label_test(${ARG_NAME} ${ARG_NAME})
   endif()
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})
 endfunction()

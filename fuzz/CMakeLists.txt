@@ -1,3 +1,5 @@
+rmq_library(NAME fuzz_replay SRCS replay_main.cc)
+
 rmq_fuzz(NAME message_fuzz SRCS message_fuzz.cc DEPS rmq::wire)
 rmq_fuzz(NAME message_batch_fuzz SRCS message_batch_fuzz.cc DEPS rmq::wire)
 rmq_fuzz(NAME properties_fuzz SRCS properties_fuzz.cc DEPS rmq::wire)
@@ -14,10 +16,8 @@ rmq_fuzz(NAME access_fuzz SRCS access_fuzz.cc DEPS rmq::config)
 rmq_fuzz(NAME controller_fuzz SRCS controller_fuzz.cc DEPS rmq::controller)
 
 # A store with hostile files.
-add_library(rmq_fuzzed_store STATIC store_for_fuzz.cc)
-add_library(rmq::fuzzed_store ALIAS rmq_fuzzed_store)
+rmq_library(NAME fuzzed_store SRCS store_for_fuzz.cc DEPS rmq::store rmq::sim)
 target_include_directories(rmq_fuzzed_store PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(rmq_fuzzed_store PUBLIC rmq_options rmq::store rmq::sim)
 rmq_fuzz(NAME open_commitlog_fuzz SRCS open_commitlog_fuzz.cc DEPS rmq::fuzzed_store)
 rmq_fuzz(NAME open_consumequeue_fuzz SRCS open_consumequeue_fuzz.cc DEPS rmq::fuzzed_store)
 rmq_fuzz(NAME open_index_fuzz SRCS open_index_fuzz.cc DEPS rmq::fuzzed_store)

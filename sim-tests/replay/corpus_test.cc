@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <set>
 
+#include "base/source_path_for_test.h"
 #include "harness/swarm.h"
 #include "replay/run_record.h"
 
@@ -13,7 +14,9 @@ namespace {
 
 TEST(Corpus, IsClean) {
   std::set<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(RMQ_CORPUS)) files.insert(entry);
+  for (const auto& entry : std::filesystem::directory_iterator(SourcePath("sim-tests/corpus"))) {
+    files.insert(entry);
+  }
   ASSERT_FALSE(files.empty());
   for (const std::filesystem::path& file : files) {
     const Result<RunRecord> record = RunRecord::Load(file);

@@ -8,13 +8,14 @@
 #include <fstream>
 #include <iterator>
 
+#include "base/source_path_for_test.h"
 #include "harness/checkers/invariants.h"
 
 namespace rmq::simtest {
 namespace {
 
 std::string SourceFile(std::string_view path) {
-  std::ifstream file(fmt::format("{}/{}", RMQ_SOURCES, path));
+  std::ifstream file(SourcePath(path));
   return {std::istreambuf_iterator<char>(file), {}};
 }
 

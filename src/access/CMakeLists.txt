@@ -6,5 +6,4 @@ rmq_library(NAME access
   DEPS rmq::runtime rmq::wire PRIVATE OpenSSL::Crypto)
 # For SHA_CTX: no other state of a hash is copied without an allocation.
 target_compile_definitions(rmq_access PRIVATE OPENSSL_SUPPRESS_DEPRECATED)
-rmq_test(NAME access_test SRCS access_test.cc response_proof_test.cc DEPS rmq::access)
-rmq_test(NAME delegate_test SRCS delegate_test.cc DEPS rmq::access rmq::sim)
+rmq_test(NAME access_test SRCS access_test.cc delegate_test.cc response_proof_test.cc DEPS rmq::access rmq::sim)

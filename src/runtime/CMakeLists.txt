@@ -4,16 +4,12 @@ rmq_library(NAME runtime
        acceptor.cc secure_network.cc connection_limiter.cc
        preamble.cc preamble_listener.cc rewound_stream.cc background_turns.cc
   DEPS rmq::base PRIVATE ${BOOST_CONTEXT_LIBRARY})
-rmq_test(NAME runtime_test SRCS executor_test.cc DEPS rmq::runtime)
-rmq_test(NAME preamble_test SRCS preamble_test.cc DEPS rmq::sim)
+rmq_test(NAME runtime_test SRCS executor_test.cc preamble_test.cc DEPS rmq::sim)
 
 # What every Runtime must do; src/real and src/sim run it against theirs.
-rmq_library(NAME runtime_conformance FOR_TESTS
+rmq_library(NAME runtime_conformance OF_TESTS
   SRCS conformance.cc conformance_channels.cc conformance_directories.cc conformance_executor.cc
        conformance_fibers.cc conformance_files.cc conformance_gates.cc
        conformance_interruptions.cc conformance_listeners.cc conformance_locks.cc
        conformance_stream_ends.cc conformance_streams.cc conformance_time.cc conformance_tools.cc
-  DEPS rmq::runtime PRIVATE GTest::gmock)
-if(RMQ_TESTS)
-  rmq_compile_as_test(rmq_runtime_conformance)
-endif()
+  DEPS rmq::runtime)

@@ -4,8 +4,8 @@ rmq_library(NAME sim
     sim_connection.cc sim_executor.cc sim_file_system.cc sim_network.cc sim_runtime.cc
     simulation.cc trace_hash.cc
   DEPS rmq::runtime)
-rmq_test(NAME sim_test SRCS determinism_test.cc draws_test.cc sim_network_test.cc simulation_test.cc DEPS rmq::sim)
-rmq_test(NAME sim_disk_test
-  SRCS disk_faults_test.cc disk_power_test.cc disk_snapshot_test.cc disk_test.cc sim_file_system_test.cc
-  DEPS rmq::sim)
-rmq_test(NAME sim_conformance_test SRCS conformance_test.cc DEPS rmq::sim rmq::runtime_conformance)
+rmq_test(NAME sim_test
+  SRCS
+    conformance_test.cc determinism_test.cc disk_faults_test.cc disk_power_test.cc disk_snapshot_test.cc
+    disk_test.cc draws_test.cc sim_file_system_test.cc sim_network_test.cc simulation_test.cc
+  DEPS rmq::sim rmq::runtime_conformance)

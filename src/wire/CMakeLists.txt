@@ -49,31 +49,11 @@ rmq_library(NAME wire
   DEPS rmq::base
   PRIVATE ${RMQ_ISAL} ${RMQ_LZ4} ${RMQ_ZSTD} ZLIB::ZLIB)
 
-# Messages: spec/wire/message.md.
-rmq_test(NAME wire_message_test
+rmq_test(NAME wire_test
   SRCS
-    checksum_test.cc
-    compression_test.cc
-    java_hash_test.cc
-    light_queues_test.cc
-    message_batch_test.cc
-    message_id_test.cc
-    message_properties_test.cc
-    message_test.cc
-    record_checksum_test.cc
-    name_rules_test.cc
-    recall_handle_test.cc
-  DEPS rmq::wire rapidcheck rapidcheck_gtest ZLIB::ZLIB)
-
-# Commands: spec/wire/remoting.md and spec/wire/json.md.
-rmq_test(NAME wire_command_test
-  SRCS
-    bodies_test.cc
-    headers_test.cc
-    json_test.cc
-    properties_text_test.cc
-    remoting_command_test.cc
+    access_bodies_test.cc bodies_test.cc checksum_test.cc compression_test.cc headers_test.cc
+    java_hash_test.cc json_test.cc light_queues_test.cc message_batch_test.cc message_id_test.cc
+    message_properties_test.cc message_test.cc name_rules_test.cc properties_text_test.cc
+    recall_handle_test.cc record_checksum_test.cc remoting_command_test.cc request_run_test.cc
     saved_text_test.cc
-    request_run_test.cc
-    access_bodies_test.cc
-  DEPS rmq::wire rapidcheck rapidcheck_gtest)
+  DEPS rmq::wire rapidcheck rapidcheck_gtest ZLIB::ZLIB)

@@ -1,7 +1,7 @@
 """Measures the Console on a large cluster: how long pages take, and what it costs the broker.
 
   tools/bench_console                        10,000 topics, 1,000 consumer groups of ten topics each
-  tools/bench_console --bin build/dev/bin --seconds 20
+  tools/bench_console --bin build/gcc/bin --seconds 20
 
 Prints three tables. The API's responses and the pages in Chromium are timed while 200 topics a
 second get a message and their consumer groups commit. The broker's CPU time is measured with and

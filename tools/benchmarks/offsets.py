@@ -1,7 +1,7 @@
 """Measures what it costs three DLedger replicas to replicate consumer offsets.
 
   tools/bench_offsets                     1,000 consumer groups, each with 10 topics of its own
-  tools/bench_offsets --groups 100 --queues 8 --bin build/dev/bin
+  tools/bench_offsets --groups 100 --queues 8 --bin build/gcc/bin
 
 Each consumer group has one connection. As Java's consumers do, it commits the offset of each queue
 every 5 s, one-way, and sends a heartbeat every 30 s. First the offsets stay as they are, then they

@@ -3,7 +3,7 @@
   tools/bench_queues                      10,000 topics of 8 queues, one message each
   tools/bench_queues --topics 1000 --queues 4 --messages 3
   tools/bench_queues --scrape             instead of the starts: what a scrape of the metrics costs
-  tools/bench_queues --bin build/dev/bin
+  tools/bench_queues --bin build/gcc/bin
 
 Topics are made and queues filled by sends. Then the broker is stopped cleanly and started again,
 and killed and started again. Ready means that the NameServer knows the broker. Prints a table.

@@ -1,7 +1,7 @@
 """Measures what a far site, 50 ms away, adds to the latency at the home.
 
   tools/bench_sites                       three DLedger members at each site
-  tools/bench_sites --mode controller --bin build/dev/bin
+  tools/bench_sites --mode controller --bin build/gcc/bin
 
 Two clusters with TLS and users run side by side, and only one of them has brokers at the far site.
 mqbench runs at their homes in turn. The homes and mqbench get one half of the cores, and the far

@@ -3,7 +3,6 @@ rmq_library(NAME cluster_file
   SRCS cluster_file/change.cc cluster_file/export.cc cluster_file/model.cc cluster_file/parse.cc
     cluster_file/plan.cc cluster_file/plan_limits.cc cluster_file/plan_users.cc cluster_file/setting_texts.cc
   DEPS rmq::config)
-rmq_test(NAME cluster_file_test SRCS cluster_file/parse_test.cc cluster_file/plan_test.cc DEPS rmq::cluster_file)
 
 # The subcommands run on any Runtime: sim-tests/scenarios/mqadmin_test.cc.
 rmq_library(NAME mqadmin_commands
@@ -43,5 +42,7 @@ rmq_library(NAME mqadmin_commands
     updates.cc
   DEPS rmq::apps rmq::client rmq::cluster_file rmq::config)
 rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)
-rmq_test(NAME mqadmin_access_test SRCS access_test.cc DEPS rmq::mqadmin_commands rmq::sim)
-rmq_test(NAME mqadmin_controllers_test SRCS controllers_test.cc ha_verdict_test.cc recovery_test.cc DEPS rmq::mqadmin_commands rmq::controller rmq::sim)
+rmq_test(NAME mqadmin_test
+  SRCS access_test.cc controllers_test.cc ha_verdict_test.cc recovery_test.cc
+    cluster_file/parse_test.cc cluster_file/plan_test.cc
+  DEPS rmq::mqadmin_commands rmq::controller rmq::sim)

@@ -25,8 +25,8 @@ export default {
   "Committed offsets lie behind what was handled, and are kept":
     "提交的位点不越过未处理的消息，且不会丢失",
   Compare: "比较",
-  "Copied. Paste it into a shell in the source tree; corpus_test runs it.":
-    "已复制。请在源码目录的 shell 中粘贴，corpus_test 会运行它。",
+  "Copied. Paste it into a shell in the source tree; tools/test runs it.":
+    "已复制。请在源码目录的 shell 中粘贴，tools/test 会运行它。",
   "Copy as a test": "复制为测试",
   Crash: "崩溃",
   "Debug log": "调试日志",

@@ -1,7 +1,7 @@
 # docs/settings.md is made from the daemons' tables of settings.
-add_library(rmq_settings_page STATIC page.cc)
+rmq_library(NAME settings_page SRCS page.cc
+  DEPS rmq::broker rmq::namesrv rmq::controller rmq::filtersrv rmq::proxy)
 target_include_directories(rmq_settings_page PUBLIC ${PROJECT_SOURCE_DIR}/tools/dev)
-target_link_libraries(rmq_settings_page PUBLIC rmq_options rmq::broker rmq::namesrv rmq::controller rmq::filtersrv rmq::proxy)
 
 add_executable(print_settings_page main.cc)
 target_link_libraries(print_settings_page PRIVATE rmq_settings_page)

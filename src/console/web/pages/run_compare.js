@@ -87,14 +87,14 @@ function scriptOf(number) {
   return scripts.get(number);
 }
 
-// corpus_test runs each script of that folder, and demands that it is clean (REPLAY-7).
+// corpus_test.cc runs each script of that folder, and demands that it is clean (REPLAY-7).
 const asTest = (script) =>
   `cat > sim-tests/corpus/seed-${parseInt(script.slice(5))}.script <<'END'\n${script.replace(/^END$/gm, "#")}END\n`;
 
 async function copy(text) {
   try {
     await navigator.clipboard.writeText(text);
-    say(t`Copied. Paste it into a shell in the source tree; corpus_test runs it.`);
+    say(t`Copied. Paste it into a shell in the source tree; tools/test runs it.`);
   } catch {
     say(t`The browser does not allow copying here. Download the script.`);
   }
