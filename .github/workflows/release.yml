@@ -1,4 +1,4 @@
-# Builds the archives, the container images and the Debian packages for a tag such as v0.4.0,
+# Builds the archives, the container images and the Debian packages for a tag such as v0.5.0,
 # and attaches them to a draft release, which a maintainer then publishes.
 name: Release
 
