@@ -341,6 +341,19 @@ SIM_TEST(OwedMessages, OfADeletedGroupAreForgotten) {
   EXPECT_EQ(desk.Differences().at(0).owed_count, 1);
 }
 
+// BROKER-51: after a power cut the table's file may be ahead of the log.
+SIM_TEST(OwedMessages, BeyondTheEndOfTheQueueAreForgottenBeforeTheBrokerServes) {
+  constexpr std::string_view kFile = "/store/config/owedMessages.json";
+  Rollout desk(ctx, sim);
+  desk.PutAll({"B0", "B1"});
+  ASSERT_TRUE(desk.broker.StopAndWait(ctx));
+  desk.broker.disk().WriteFile(
+      kFile, R"({"owed":[{"group":"G","offsets":[1,2,3],"queueId":0,"topic":"T"}]})");
+  ASSERT_TRUE(desk.broker.StartAndWait(ctx));
+  const std::string durable = desk.broker.disk().ReadDurableFile(kFile).value();
+  EXPECT_THAT(wire::FromJsonFile<OwedChange>(durable).value().add.at(0).offsets, ElementsAre(1));
+}
+
 // MEMBERS-8.
 SIM_TEST(OwedDelivery, SendsToAPushConsumerThatOwnsNoQueue) {
   Rollout desk(ctx, sim);

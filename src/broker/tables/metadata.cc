@@ -224,7 +224,8 @@ bool Metadata::ClampOffsets() {
     return store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
   };
   const bool had_leases_behind = leases_.ClampTo(max);
-  return offsets_.ClampTo(max) || had_leases_behind;
+  const bool had_owed_behind = owed_.ClampTo(max);
+  return offsets_.ClampTo(max) || had_leases_behind || had_owed_behind;
 }
 
 Result<runtime::Mutex::Guard> Metadata::LockChanges(Context& ctx) {

@@ -121,6 +121,18 @@ void OwedMessages::Finish(const GroupQueue& queue, int64_t offset) {
   offsets_.Commit(queue.group, queue.topic, queue.queue_id, progress.held_at);
 }
 
+bool OwedMessages::ClampTo(const std::function<QueueOffset(std::string_view, int32_t)>& max) {
+  std::vector<OwedOffsets> lost;
+  for (const auto& [queue, offsets] : rows_) {
+    const auto first = offsets.lower_bound(max(queue.topic, queue.queue_id).value);
+    if (first != offsets.end()) lost.push_back({.queue = queue, .offsets = {first, offsets.end()}});
+  }
+  if (lost.empty()) return false;
+  for (const OwedOffsets& of_queue : lost) Remove(of_queue);
+  MarkChanged();
+  return true;
+}
+
 OwedProgress& OwedMessages::ProgressOf(const GroupQueue& queue) {
   const auto [progress, is_new] = progresses_.try_emplace(queue);
   progress->second.used_at = clock_.Now();

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -139,6 +140,8 @@ class OwedMessages final : public Table<OwedChange, OwedChange> {
   Result<void> RaiseOffsetsToThoseOfSlave(std::string_view json);
   // The message is delivered or dropped, and the group's offset follows. At the master.
   void Finish(const GroupQueue& queue, int64_t offset);
+  // As ConsumerOffsets::ClampTo: forgets the offsets of messages that the store has lost.
+  bool ClampTo(const std::function<QueueOffset(std::string_view topic, int32_t queue_id)>& max);
 
   // Makes it if there is none, and counts as a use. Valid until the caller suspends.
   OwedProgress& ProgressOf(const GroupQueue& queue);
