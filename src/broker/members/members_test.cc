@@ -341,6 +341,29 @@ SIM_TEST(OwedMessages, OfADeletedGroupAreForgotten) {
   EXPECT_EQ(desk.Differences().at(0).owed_count, 1);
 }
 
+// MEMBERS-6, META-4: the group's record waits for a NameServer that does not respond (POP-25).
+SIM_TEST(OwedMessages, OfAGroupWithoutARecordOutlastARestart) {
+  PopDesk desk(ctx, sim, {{"namesrvAddr", "10.9.9.9:9876"}});
+  desk.Ask(CreateTopicRequest(kRetries, 1));
+  desk.Put("B0", Property("TAGS", "B"));
+  TestMember old(desk, sim, "old");
+  TestMember fresh(desk, sim, "new");
+  old.Subscribe("A");
+  fresh.Subscribe("B");
+  EXPECT_THAT(old.Pull(), IsEmpty());
+  desk.KillAndStart();
+  desk.Wait(seconds(2));
+  const RemotingCommand groups =
+      desk.Ask(wire::MakeRequest(RequestCode::kGetAllSubscriptionGroupConfig));
+  ASSERT_FALSE(groups.body.text().contains(R"("G")"));
+
+  fresh.Disconnect(desk.broker);
+  fresh.type = wire::ConsumeType::kPassively;
+  fresh.Subscribe("B");
+  desk.Wait(seconds(5));
+  EXPECT_THAT(fresh.sent, ElementsAre("B0"));
+}
+
 // BROKER-51: after a power cut the table's file may be ahead of the log.
 SIM_TEST(OwedMessages, BeyondTheEndOfTheQueueAreForgottenBeforeTheBrokerServes) {
   constexpr std::string_view kFile = "/store/config/owedMessages.json";

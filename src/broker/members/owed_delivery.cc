@@ -100,10 +100,9 @@ bool OwedDelivery::ExamineQueue(Context& ctx, runtime::Gate& gate, const GroupQu
   return true;
 }
 
-// MEMBERS-6: the group's offset has passed these, or their messages or their group are gone.
+// MEMBERS-6: the group's offset has passed these, or their messages are gone.
 void OwedDelivery::FinishVoid(const GroupQueue& queue) {
-  const bool exists = metadata_.groups().FindAdmitted(queue.group) != nullptr &&
-                      metadata_.topics().Find(queue.topic) != nullptr;
+  const bool exists = metadata_.topics().Find(queue.topic) != nullptr;
   const int64_t min = store_.MinOffset(queue.topic, queue.queue_id).value_or(QueueOffset{}).value;
   const int64_t first = exists ? std::max(min, owed_.OffsetOf(queue)) : INT64_MAX;
   const std::set<int64_t>& done = owed_.ProgressOf(queue).done;

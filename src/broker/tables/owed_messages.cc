@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "broker/tables/subscription_groups.h"
 
 namespace rmq::broker {
 namespace {
@@ -158,6 +159,22 @@ void OwedMessages::ForgetUnusedProgress() {
     const bool is_needed = progress.wait.has_value() || FurthestCommit(queue).has_value();
     return !is_needed || clock_.Now() - progress.used_at > kUnusedProgressTimeout;
   });
+}
+
+// MEMBERS-6. A consumer group that the table of groups lacks need not be deleted: its record may
+// come later than its owed messages (META-4).
+void OwedMessages::Observe(std::string_view table, std::string_view change,
+                           const RecordInfo& record) {
+  if (rows_.empty() || table != "subscriptionGroup") return;
+  // The table of groups reports a change that can't be read.
+  const auto groups = wire::FromJson<GroupsChange>(change, {.max_value_count = SIZE_MAX});
+  if (!groups.has_value()) return;
+  std::vector<OwedOffsets> deleted;
+  for (const auto& [queue, offsets] : rows_) {
+    if (!std::ranges::contains(groups->remove, queue.group)) continue;
+    deleted.push_back({.queue = queue, .offsets = {offsets.begin(), offsets.end()}});
+  }
+  if (!deleted.empty()) ApplyChange({.remove = std::move(deleted)}, record);
 }
 
 void OwedMessages::ApplyChange(OwedChange change, const RecordInfo& /*record*/) {

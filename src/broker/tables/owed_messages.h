@@ -159,6 +159,8 @@ class OwedMessages final : public Table<OwedChange, OwedChange> {
 
   void BecomeMaster(int64_t /*term*/) override { progresses_.clear(); }
   void BecomeReplica() override { progresses_.clear(); }
+  // The record that deletes a consumer group also removes its rows.
+  void Observe(std::string_view table, std::string_view change, const RecordInfo& record) override;
 
  private:
   void ApplyChange(OwedChange change, const RecordInfo& record) override;
