@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <filesystem>
 #include <fstream>
@@ -21,18 +22,24 @@
 #include "namesrv/name_server.h"
 #include "wire/access_bodies.h"
 #include "wire/assignment.h"
+#include "wire/changes.h"
 #include "wire/client_bodies.h"
 #include "wire/client_headers.h"
+#include "wire/disk_usage.h"
 #include "wire/hex_for_test.h"
 #include "wire/lite_headers.h"
 #include "wire/message.h"
 #include "wire/message_id.h"
 #include "wire/message_sys_flag.h"
+#include "wire/recovery.h"
 
 namespace rmq::broker {
 namespace {
 
+using testing::AllOf;
+using testing::Contains;
 using testing::ElementsAre;
+using testing::Field;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using wire::RequestCode;
@@ -613,6 +620,220 @@ SIM_TEST_OPTIONS(StoreFormat, TheFourthKeepsAllThatAControllerPairAndItsCatalogH
   EXPECT_THAT(
       client.TextOf(added, RawRequest(RequestCode::kGetSubscriptionGroupConfig, {{"group", "G"}})),
       HasSubstr(R"("retryMaxTimes":5)"));
+}
+
+// src/broker/testdata/README.md says what the stores of format 5 hold.
+constexpr KeptStore kFifthSingle{"store-format-5/single", 1'799'464'681'230, 1'799'464'676'135};
+
+// A single broker does not store its limits, so the test gives it those that it had.
+void StartFifthSingle(Context& ctx, TestBroker& broker, TestClient& client) {
+  EXPECT_TRUE(broker.StartAndWait(
+      ctx, KeysOfThirdFormat({{"storedByteLimits", "User:dave=2000,Topic:Logs=3000"}})));
+  client.client().SignWith(access::SignerFor({"root", "root-secret"}));
+}
+
+void ExpectKeptByteCounts(Context& ctx, sim::Simulation& sim, TestClient& root,
+                          const TestBroker& broker) {
+  const auto request = RawRequest(RequestCode::kGetBrokerRuntimeInfo, {{"inspect", "diskUsage"}});
+  const auto usage = wire::FromJson<wire::DiskUsage>(root.Ask(broker, request).body).value();
+  const auto has_share = [](const std::string& name, int64_t bytes) {
+    return Contains(
+        AllOf(Field(&wire::DiskShare::name, name), Field(&wire::DiskShare::retained_bytes, bytes)));
+  };
+  EXPECT_THAT(usage.topics, has_share("Logs", 2322));
+  EXPECT_THAT(usage.users, has_share("dave", 1548));
+
+  TestClient dave(ctx, sim);
+  dave.client().SignWith(access::SignerFor({"dave", "dave-secret"}));
+  const std::string body(1000, 'n');
+  EXPECT_THAT(dave.Ask(broker, SendRequest({.topic = "Once", .body = body})).remark,
+              HasSubstr("[STORAGE_LIMIT]User:dave"));
+  EXPECT_THAT(root.Ask(broker, SendRequest({.topic = "Logs", .body = body})).remark,
+              HasSubstr("[STORAGE_LIMIT]Topic:Logs"));
+  EXPECT_EQ(Send(dave, broker, {.topic = "Logs", .body = "it fits"}), 3);
+  EXPECT_THAT(
+      VisibleBodies(root, broker, "Logs"),
+      ElementsAre(std::string(600, 'x'), std::string(600, 'y'), std::string(600, 'z'), "it fits"));
+}
+
+// A member of a consumer group that reads the topic Mixed. It takes messages in any way in which
+// a broker may offer them, because the tests do not prescribe how an owed message is delivered.
+class MixedReader : public TestClient {
+ public:
+  MixedReader(Context& ctx, sim::Simulation& sim, const TestBroker& broker, std::string group,
+              std::string_view id, std::string filter)
+      : TestClient(ctx, sim),
+        broker_(broker),
+        group_(std::move(group)),
+        filter_(std::move(filter)) {
+    client().SignWith(access::SignerFor({"root", "root-secret"}));
+    wire::HeartbeatData heartbeat = ConsumerHeartbeat(id, group_, "Mixed", filter_);
+    heartbeat.consumer_data_set[0].consume_type =
+        group_ == "MixedPops" ? wire::ConsumeType::kPop : wire::ConsumeType::kPassively;
+    EXPECT_EQ(CodeOf(broker_, HeartbeatRequest(heartbeat)), ResponseCode::kSuccess);
+  }
+
+  // Pulls the topic and the retry topic from the committed offsets on.
+  void Pull() {
+    for (const std::string& topic : {std::string("Mixed"), "%RETRY%" + group_}) {
+      const int64_t offset = std::max<int64_t>(0, Committed(*this, broker_, group_, topic, 0));
+      Take(Ask(broker_,
+               PullRequestOf(
+                   {.group = group_, .topic = topic, .offset = offset, .subscription = filter_})));
+    }
+  }
+  void Pop() {
+    Take(Ask(broker_,
+             PopRequestOf(
+                 {.consumer_group = group_, .topic = "Mixed", .exp_type = "TAG", .exp = filter_})));
+  }
+  void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
+                     wire::RemotingCommand request) override {
+    if (request.request_code() != RequestCode::kConsumeMessageDirectly) return;
+    Take(request);
+    wire::RemotingCommand response = wire::MakeResponse(request, ResponseCode::kSuccess);
+    response.body = Bytes::Copy(R"({"consumeResult":"CR_SUCCESS"})");
+    connection->Reply(request, std::move(response));
+  }
+
+  [[nodiscard]] const std::set<std::string>& received() const { return received_; }
+
+ private:
+  void Take(const wire::RemotingCommand& messages) { received_.insert_range(BodiesOf(messages)); }
+
+  const TestBroker& broker_;
+  std::string group_;
+  std::string filter_;
+  std::set<std::string> received_;
+};
+
+// REQUIRES: `broker` has started less than subscriptionGraceMillis ago (MEMBERS-3).
+void ExpectOwedMessagesToArrive(Context& ctx, sim::Simulation& sim, const TestBroker& broker) {
+  // The old member has lived through the upgrade, and repeats its commit. A broker that had
+  // forgotten the owed messages would now skip them.
+  MixedReader old_puller(ctx, sim, broker, "MixedPulls", "old", "A");
+  EXPECT_EQ(old_puller.CodeOf(broker, CommitRequest("MixedPulls", "Mixed", 0, 5)),
+            ResponseCode::kSuccess);
+  MixedReader new_puller(ctx, sim, broker, "MixedPulls", "new", "A || B");
+  ctx.SleepFor(seconds(5)).value();
+  new_puller.Pull();
+  if (new_puller.received().empty()) new_puller.Pop();
+  // MEMBERS-7: a pull may also bring A3 again.
+  EXPECT_THAT(new_puller.received(),
+              testing::AnyOf(ElementsAre("B1", "B4"), ElementsAre("A3", "B1", "B4")));
+
+  MixedReader old_popper(ctx, sim, broker, "MixedPops", "old", "A");
+  old_popper.Pop();
+  MixedReader new_popper(ctx, sim, broker, "MixedPops", "new", "A || B");
+  new_popper.Pop();
+  EXPECT_THAT(new_popper.received(), ElementsAre("B1", "B4"));
+  EXPECT_THAT(old_popper.received(), IsEmpty());
+  EXPECT_THAT(old_puller.received(), IsEmpty());
+}
+
+// Returns the one entry of this kind that LIST_RECOVERABLE has, or an empty entry.
+wire::Recoverable FindRecoverable(TestClient& client, const TestBroker& broker,
+                                  std::string_view kind) {
+  const auto response = client.Ask(broker, RawRequest(RequestCode::kListRecoverable, {}));
+  auto items = wire::FromJson<wire::RecoverableList>(response.body).value().items;
+  std::erase_if(items, [&](const wire::Recoverable& item) { return item.kind != kind; });
+  EXPECT_EQ(items.size(), 1U) << kind;
+  return items.empty() ? wire::Recoverable() : items.front();
+}
+
+void RecoverAndWait(Context& ctx, TestClient& client, const TestBroker& broker,
+                    const wire::Recoverable& item) {
+  EXPECT_EQ(item.state, wire::kRecoveryAvailable);
+  const std::string order = wire::ToJson(wire::RecoveryOrder{.id = item.id});
+  EXPECT_EQ(client.Ask(broker, RawRequest(RequestCode::kRecover, {}, order)).remark, "");
+  ctx.SleepFor(seconds(5)).value();
+}
+
+void ExpectKeptRecoveries(Context& ctx, TestClient& client, const TestBroker& broker) {
+  const wire::Recoverable deleted = FindRecoverable(client, broker, wire::kDeletedTopicKind);
+  EXPECT_EQ(deleted.topic, "Gone");
+  RecoverAndWait(ctx, client, broker, deleted);
+  EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.group = "New", .topic = "Gone"}))),
+              ElementsAre("g0", "g1", "g2", "parked"));
+  EXPECT_EQ(Committed(client, broker, "G", "Gone", 0), 1);
+
+  RecoverAndWait(ctx, client, broker, FindRecoverable(client, broker, wire::kPurgedTopicKind));
+  EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.topic = "Purged", .offset = 1}))),
+              ElementsAre("p1", "p0"));
+
+  EXPECT_EQ(Committed(client, broker, "Reset", "T", 0), 18);
+  RecoverAndWait(ctx, client, broker, FindRecoverable(client, broker, wire::kChangedOffsetsKind));
+  EXPECT_EQ(Committed(client, broker, "Reset", "T", 0), 5);
+}
+
+SIM_TEST(StoreFormat, TheFifthKeepsAllThatTheFourthKeeps) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kFifthSingle, sim, broker);
+  StartFifthSingle(ctx, broker, client);
+  ctx.SleepFor(seconds(15)).value();
+
+  ExpectAllOfFourthFormat(ctx, sim, broker, kFifthSingle);
+}
+
+SIM_TEST(StoreFormat, TheFifthKeepsTheBytesThatCountAgainstLimits) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kFifthSingle, sim, broker);
+  StartFifthSingle(ctx, broker, client);
+
+  ExpectKeptByteCounts(ctx, sim, client, broker);
+}
+
+SIM_TEST(StoreFormat, TheFifthDeliversOwedMessagesToTheMemberThatSelectsThem) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kFifthSingle, sim, broker);
+  StartFifthSingle(ctx, broker, client);
+
+  ExpectOwedMessagesToArrive(ctx, sim, broker);
+}
+
+SIM_TEST(StoreFormat, TheFifthCanUndoADeletionAPurgeAndAReset) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kFifthSingle, sim, broker);
+  StartFifthSingle(ctx, broker, client);
+
+  ExpectKeptRecoveries(ctx, client, broker);
+}
+
+SIM_TEST(StoreFormat, TheFifthKeepsWhoHasChangedWhat) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kFifthSingle, sim, broker);
+  StartFifthSingle(ctx, broker, client);
+
+  const auto response = client.Ask(broker, RawRequest(RequestCode::kListChanges, {}, "{}"));
+  EXPECT_THAT(wire::FromJson<wire::ChangePage>(response.body).value().changes,
+              Contains(AllOf(Field(&wire::ChangeEntry::action, "DELETE_TOPIC_IN_BROKER"),
+                             Field(&wire::ChangeEntry::subject, "topic Gone"),
+                             Field(&wire::ChangeEntry::user, "root"))));
+}
+
+// META-5. After a kill, the newest changes are in records alone.
+SIM_TEST(StoreFormat, TheRecordsOfTheFifthRebuildItsNewTables) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kFifthSingle, sim, broker);
+  for (const char* table : {"metadataCheckpoint", "storedBytes", "owedMessages", "popLeases",
+                            "subscriptions", "recoveries"}) {
+    const std::string path = fmt::format("/store/config/{}.json", table);
+    ASSERT_TRUE(broker.disk().RemoveFile(path).has_value()) << path;
+    for (const char* ending : {".twin", ".bak", ".twin.bak"}) {
+      static_cast<void>(broker.disk().RemoveFile(path + ending));  // Only some have a backup.
+    }
+  }
+  StartFifthSingle(ctx, broker, client);
+
+  ExpectKeptByteCounts(ctx, sim, client, broker);
+  ExpectOwedMessagesToArrive(ctx, sim, broker);
+  ExpectKeptRecoveries(ctx, client, broker);
 }
 
 }  // namespace
