@@ -32,6 +32,7 @@
 #include "wire/message_id.h"
 #include "wire/message_sys_flag.h"
 #include "wire/recovery.h"
+#include "wire/sites.h"
 
 namespace rmq::broker {
 namespace {
@@ -42,6 +43,7 @@ using testing::ElementsAre;
 using testing::Field;
 using testing::HasSubstr;
 using testing::IsEmpty;
+using testing::Pair;
 using wire::RequestCode;
 using wire::ResponseCode;
 
@@ -834,6 +836,120 @@ SIM_TEST(StoreFormat, TheRecordsOfTheFifthRebuildItsNewTables) {
   ExpectKeptByteCounts(ctx, sim, client, broker);
   ExpectOwedMessagesToArrive(ctx, sim, broker);
   ExpectKeptRecoveries(ctx, client, broker);
+}
+
+constexpr KeptStore kFifthSites{"store-format-5/sites", 1'799'464'672'782};
+
+wire::SiteStatus SiteStatusOf(TestClient& client, const TestBroker& broker) {
+  const auto response = client.Ask(broker, RawRequest(RequestCode::kGetSiteStatus, {}));
+  EXPECT_EQ(response.response_code(), ResponseCode::kSuccess) << response.remark;
+  return wire::FromJson<wire::SiteStatus>(response.body).value_or(wire::SiteStatus());
+}
+
+// Returns "site role" of each member.
+std::multiset<std::string> RolesIn(const wire::SiteStatus& status) {
+  std::multiset<std::string> roles;
+  for (const wire::SiteMember& member : status.members) {
+    roles.insert(fmt::format("{} {}", member.site, member.is_learner ? "learner" : "voter"));
+  }
+  return roles;
+}
+
+// The DLedger group whose west has taken over. Its dLegerPeers still has n0 in the east as the
+// only voter, so the members know of the takeover from their stores alone.
+struct KeptSites {
+  KeptSites(Context& ctx, sim::Simulation& sim)
+      : members{TestBroker(sim, "n0"), TestBroker(sim, "n1"), TestBroker(sim, "n2")},
+        client(ctx, sim) {
+    client.client().SignWith(access::SignerFor({"root", "root-secret"}));
+    for (TestBroker& member : members) Install(kFifthSites, sim, member, member.machine().name());
+  }
+
+  void Start(size_t index, const KeyValues& more = {{"storedByteLimits", "Topic:T=1000000"}}) {
+    const auto ip = [&](size_t of) { return members.at(of).machine().ip().ToString(); };
+    const std::string peers =
+        fmt::format("n0-{}:10912;n1-{}:10912/learner;n2-{}:10912/learner", ip(0), ip(1), ip(2));
+    KeyValues keys = KeysOfThirdFormat(more);
+    keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
+                             {"dLegerPeers", peers},
+                             {"dLegerSelfId", members.at(index).machine().name()},
+                             {"zone", index == 0 ? "east" : "west"}});
+    members.at(index).Start(std::move(keys));
+  }
+  TestBroker& LeaderInTheWest() {
+    return SiteStatusOf(client, members[1]).is_master ? members[1] : members[2];
+  }
+
+  std::array<TestBroker, 3> members;
+  TestClient client;
+};
+
+SIM_TEST_SEEDS(StoreFormat, TheFifthElectsAtTheSiteThatHasTakenOver, 3) {
+  KeptSites group(ctx, sim);
+  group.Start(0);
+  ctx.SleepFor(seconds(15)).value();
+  EXPECT_FALSE(SiteStatusOf(group.client, group.members[0]).is_master);
+  group.Start(1);
+  group.Start(2);
+  ctx.SleepFor(seconds(15)).value();
+
+  const TestBroker& leader = group.LeaderInTheWest();
+  const wire::SiteStatus status = SiteStatusOf(group.client, leader);
+  EXPECT_TRUE(status.is_master);
+  EXPECT_EQ(status.home, "west");
+  EXPECT_EQ(status.generation, 1);
+  EXPECT_THAT(RolesIn(status), ElementsAre("east learner", "west voter", "west voter"));
+  ExpectPlainMessagesAndGroup(group.client, leader, 20);
+  EXPECT_EQ(Send(group.client, leader, {}), 20);
+}
+
+SIM_TEST(StoreFormat, TheFifthKnowsTheSiteOfAnAbsentMember) {
+  KeptSites group(ctx, sim);
+  group.Start(1);
+  group.Start(2);
+  ctx.SleepFor(seconds(15)).value();
+
+  const wire::SiteStatus status = SiteStatusOf(group.client, group.LeaderInTheWest());
+  EXPECT_TRUE(status.is_master);
+  EXPECT_THAT(RolesIn(status), ElementsAre("east learner", "west voter", "west voter"));
+}
+
+// SHARED-3.
+SIM_TEST(StoreFormat, TheFifthPassesASharedSettingOnToAMemberWithANewDisk) {
+  KeptSites group(ctx, sim);
+  group.members[0].disk().Wipe();
+  group.Start(1);
+  group.Start(2);
+  ctx.SleepFor(seconds(15)).value();
+  group.Start(0, {});
+  ctx.SleepFor(seconds(15)).value();
+
+  EXPECT_THAT(group.client.TextOf(group.members[0], RawRequest(RequestCode::kGetBrokerConfig, {})),
+              HasSubstr("T=1000000"));
+}
+
+SIM_TEST(StoreFormat, TheFifthRecoversTheRecordsThatAMemberHasSaved) {
+  KeptSites group(ctx, sim);
+  for (const size_t index : {0, 1, 2}) group.Start(index);
+  ctx.SleepFor(seconds(15)).value();
+  TestBroker& leader = group.LeaderInTheWest();
+  TestClient& client = group.client;
+
+  // SITE-16. This consumer has read the two saved messages of T, where the log now has m15 and m16.
+  EXPECT_EQ(Number(client.Ask(leader, PullRequestOf({.offset = 17})), "nextBeginOffset"), 15);
+
+  const wire::Recoverable saved = FindRecoverable(client, leader, wire::kSavedRecordsKind);
+  EXPECT_TRUE(saved.was_acknowledged);
+  EXPECT_THAT(saved.message_counts, ElementsAre(Pair("East", 1), Pair("T", 2), Pair("W", 1)));
+  RecoverAndWait(ctx, client, leader, saved);
+  EXPECT_EQ(FindRecoverable(client, leader, wire::kSavedRecordsKind).state, wire::kRecoveryDone);
+  EXPECT_THAT(BodiesOf(client.Ask(leader, PullRequestOf({.offset = 15}))),
+              ElementsAre("m15", "m16", "m17", "m18", "m19", "saved 0", "saved 1"));
+  EXPECT_THAT(VisibleBodies(client, leader, "East"), ElementsAre("saved 2"));
+  ctx.SleepFor(seconds(478) - AgeOf(kFifthSites, sim, leader)).value();
+  EXPECT_THAT(VisibleBodies(client, leader, "W"), IsEmpty());
+  ctx.SleepFor(seconds(4)).value();
+  EXPECT_THAT(VisibleBodies(client, leader, "W"), ElementsAre("saved timer"));
 }
 
 }  // namespace
