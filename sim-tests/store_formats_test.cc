@@ -20,6 +20,7 @@
 #include "broker/pop/pop_for_test.h"
 #include "controller/controller.h"
 #include "namesrv/name_server.h"
+#include "raft/heartbeat.h"
 #include "wire/access_bodies.h"
 #include "wire/assignment.h"
 #include "wire/changes.h"
@@ -556,16 +557,16 @@ SIM_TEST_SEEDS(StoreFormat, TheFourthKeepsAllThatADLedgerGroupHad, 3) {
   ExpectAllOfFourthFormat(ctx, sim, leader, kFourthDLedger);
 }
 
-// The kept controller and an empty NameServer, on one machine.
+// A kept controller and an empty NameServer, on one machine.
 class KeptController {
  public:
-  explicit KeptController(sim::Simulation& sim) : sim_(sim), machine_(sim.AddMachine("c0")) {
-    CopyToDisk(SourcePath("src/broker/testdata/store-format-4/controlled/controller"),
-               machine_.disk());
-    sim.Start(machine_, "controller", [this](Context& ctx, runtime::Runtime& runtime) {
+  KeptController(sim::Simulation& sim, const std::string& folder, const std::string& id)
+      : sim_(sim), machine_(sim.AddMachine(id)) {
+    CopyToDisk(SourcePath("src/broker/testdata/" + folder), machine_.disk());
+    sim.Start(machine_, "controller", [this, id](Context& ctx, runtime::Runtime& runtime) {
       KeyValues keys = {{"controllerDLegerGroup", "group1"},
-                        {"controllerDLegerPeers", "c0-" + address()},
-                        {"controllerDLegerSelfId", "c0"},
+                        {"controllerDLegerPeers", id + "-" + address()},
+                        {"controllerDLegerSelfId", id},
                         {"controllerStorePath", "/store"},
                         {"authenticationEnabled", "true"},
                         {"innerClientAuthenticationCredentials", kInnerUser}};
@@ -591,7 +592,7 @@ class KeptController {
 // its users and consumer groups to an added replica group.
 SIM_TEST_OPTIONS(StoreFormat, TheFourthKeepsAllThatAControllerPairAndItsCatalogHad, 1,
                  WithWarnings()) {
-  const KeptController controller(sim);
+  const KeptController controller(sim, "store-format-4/controlled/controller", "c0");
   TestBroker master(sim, "n0");
   TestBroker slave(sim, "n1");
   Install(kFourthControlled, sim, master, "n0");
@@ -950,6 +951,63 @@ SIM_TEST(StoreFormat, TheFifthRecoversTheRecordsThatAMemberHasSaved) {
   EXPECT_THAT(VisibleBodies(client, leader, "W"), IsEmpty());
   ctx.SleepFor(seconds(4)).value();
   EXPECT_THAT(VisibleBodies(client, leader, "W"), ElementsAre("saved timer"));
+}
+
+// No message waits in this store. Its time is that of the stop.
+constexpr KeptStore kFifthControlled{"store-format-5/controlled", 1'799'464'684'804};
+
+// SITE-23. The west still has asyncLearner, so it may lead only by what its store says.
+SIM_TEST(StoreFormat, TheFifthKeepsASwitchOfSitesInControllerMode) {
+  const KeptController east_controller(sim, "store-format-5/controlled/c0", "c0");
+  const KeptController west_controller(sim, "store-format-5/controlled/c1", "c1");
+  TestBroker east(sim, "n0");
+  TestBroker west(sim, "n1");
+  const auto start = [&](TestBroker& member, const KeptController& controller, const char* zone) {
+    Install(kFifthControlled, sim, member, member.machine().name());
+    member.Start(KeysOfThirdFormat({{"namesrvAddr", west_controller.name_server()},
+                                    {"enableControllerMode", "true"},
+                                    {"controllerAddr", controller.address()},
+                                    {"zone", zone},
+                                    {"asyncLearner", &member == &west ? "true" : "false"}}));
+  };
+  TestClient client(ctx, sim);
+  client.client().SignWith(access::SignerFor({"root", "root-secret"}));
+  start(west, west_controller, "west");
+  ctx.SleepFor(seconds(15)).value();
+  EXPECT_TRUE(SiteStatusOf(client, west).is_master);
+  start(east, east_controller, "east");
+  ctx.SleepFor(seconds(15)).value();
+
+  const wire::SiteStatus status = SiteStatusOf(client, west);
+  EXPECT_EQ(status.home, "west");
+  EXPECT_THAT(RolesIn(status), ElementsAre("east learner", "west voter"));
+  EXPECT_THAT(status.members, Contains(AllOf(Field(&wire::SiteMember::site, "east"),
+                                             Field(&wire::SiteMember::follows, true))));
+  ExpectPlainMessagesAndGroup(client, west, 20);
+  EXPECT_EQ(Send(client, west, {}), 20);
+}
+
+// CONTROLLER-15, CONTROLLER-16. Brokers learn both from the replies to their heartbeats.
+SIM_TEST(StoreFormat, TheControllersOfTheFifthKeepAFloorAndADroppedSet) {
+  const KeptController east(sim, "store-format-5/controlled/c0", "c0");
+  const KeptController west(sim, "store-format-5/controlled/c1", "c1");
+  ctx.SleepFor(seconds(1)).value();
+  TestClient client(ctx, sim);
+  client.client().SignWith(access::SignerFor({"inner", "inner-secret"}));
+  const auto reply_of = [&](const KeptController& controller) {
+    const raft::Heartbeat heartbeat{
+        .cluster = "c", .group = "broker-a", .sender = {.id = "new", .address = "new:10911"}};
+    const auto request =
+        RawRequest(static_cast<RequestCode>(raft::kHeartbeatCode), {}, wire::ToJson(heartbeat));
+    Context limited = ctx.WithTimeout(seconds(10));
+    const auto response = client.client().Call(limited, controller.address(), request).value();
+    return wire::FromJson<raft::HeartbeatReply>(response.body).value();
+  };
+
+  const raft::InSyncSet none;
+  EXPECT_EQ(wire::ToJson(reply_of(west).witness.record.in_sync.value_or(none).floor),
+            R"({"epoch":3,"offset":7001,"term":2})");
+  EXPECT_EQ(reply_of(east).dropped.value_or(none).leader, "2eca2acc3444cd8");
 }
 
 }  // namespace
