@@ -5,6 +5,9 @@
 //
 // release-0.2 has the one kind of file that 95bc147 added. Of the four dead letters of billing, its
 // mqconsole resent the first two and dismissed the last.
+//
+// release-0.4 has the audit of d5a3c7e1, which also holds the changes that servers report. Its
+// mqconsole created the topic refunds, and then mqadmin gave that topic two queues.
 
 #include <filesystem>
 #include <fstream>
@@ -114,6 +117,24 @@ SIM_TEST(FilesOfTheSecondRelease, KeepTheMarksOfDeadLetters) {
 
   EXPECT_THAT(desk.Get(letters).Each("items", "mark"),
               ElementsAre("resent", "resent", "open", "dismissed"));
+}
+
+SIM_TEST(FilesOfTheFourthRelease, KeepTheConsolesChangesApartFromThoseOfOtherTools) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  std::ifstream file(SourcePath("sim-tests/console/testdata/release-0.4/audit.jsonl"),
+                     std::ios::binary);
+  sim.disk().WriteFile("/console/audit.jsonl",
+                       std::string(std::istreambuf_iterator<char>(file), {}));
+  Desk desk(s);
+
+  EXPECT_THAT(desk.Get("audit?source=console").Each("items", "action"),
+              ElementsAre("topic.create"));
+  const Answer reported = desk.Get("audit?source=servers");
+  EXPECT_THAT(reported.Each("items", "action"), ElementsAre("UPDATE_AND_CREATE_TOPIC"));
+  EXPECT_EQ(reported["items.0.user"], "root");
+  EXPECT_EQ(reported["items.0.server"], "broker-a 127.0.0.1:22195");
+  EXPECT_EQ(reported["items.0.before.Topic:refunds readQueueNums"], "8");
+  EXPECT_EQ(reported["items.0.after.Topic:refunds readQueueNums"], "2");
 }
 
 }  // namespace
