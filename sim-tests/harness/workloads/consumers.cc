@@ -3,11 +3,12 @@
 #include <fmt/format.h>
 
 #include "client/admin/admin.h"
+#include "client/admin/group_tables.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
 #include "harness/workloads/pop_channel.h"
-#include "wire/offset_headers.h"
+#include "wire/scaling.h"
 
 namespace rmq::simtest {
 namespace {
@@ -22,15 +23,14 @@ Result<void> Consumers::SetUp(Context& ctx, client::ClientInstance& admin, int b
   for (const GroupPlan& group : scene_.plan.groups) {
     RMQ_TRY(client::CreateGroup(ctx, admin, master.address, group.Config()));
     if (!group.uses_grpc || group.kind == GroupKind::kLite) continue;
-    // Through a proxy, a group without an offset may begin at the last message (POP-4).
-    RMQ_TRY(const auto committed, FetchCommitted(ctx, admin, master));
+    // Through a proxy, a consumer group without an offset may begin at the last message (POP-4).
+    // A commit would not do: a fault in the next 100 ms takes it back (META-10).
+    wire::OffsetSeeds offsets;
     for (const std::string& topic : group.topics) {
-      if (committed.contains({group.name, {.topic = topic, .broker_name = master.name}})) continue;
-      const wire::UpdateConsumerOffsetRequestHeader header{.consumer_group = group.name,
-                                                           .topic = topic};
-      RMQ_TRY(Tell(ctx, admin, master,
-                   wire::MakeRequest(wire::RequestCode::kUpdateConsumerOffset, header)));
+      offsets.seeds.push_back({.topic = topic, .group = group.name, .queue_count = 1});
     }
+    RMQ_TRY(Tell(ctx, admin, master,
+                 client::RequestWithJson(wire::RequestCode::kSeedConsumerOffsets, offsets)));
   }
   return {};
 }
