@@ -140,6 +140,33 @@ SITES_TEST(ATakeoverServesAndTheOldHomesMessagesAreRecovered, 3) {
   EXPECT_EQ(s.Read(s.AwaitComplete()).size(), 5);
 }
 
+// HA-14, seed 3598920000202. The old master leads again before it has taken a snapshot of the west.
+SITES_TEST(ATimerWhoseDeliveryATakeoverHasCutIsDeliveredAgain, 1) {
+  const int old_master = s.Begin();
+  EXPECT_EQ(s.Send(old_master, "timed", OneProperty("TIMER_DELAY_SEC", "3")),
+            ResponseCode::kSuccess);
+  s.SleepFor(seconds(1));
+  s.Part();
+  s.CutOffFromNameServer("east");
+  s.SleepFor(seconds(10));
+  s.SendMany(old_master, "east", 1);
+  EXPECT_THAT(s.Read(old_master), ElementsAre("timed", "east-0"));
+  for (int member = 0; member < s.group().size() / 2; ++member) {
+    if (member != old_master) s.group().Kill(member);
+  }
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  s.Join();
+  for (const Tick until = s.now() + seconds(30); s.group().LogOf(old_master).contains("east-0");) {
+    ASSERT_LT(s.now(), until);
+    s.SleepFor(milliseconds(10));
+  }
+  s.Kill("west");
+  s.SleepFor(seconds(5));
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z east --acceptLoss"), StartsWith("exit 0: "));
+  s.SleepFor(seconds(3));
+  EXPECT_THAT(s.Read(old_master), ElementsAre("timed"));
+}
+
 // HA-122. With a connection for each page of the saved records, this takes more than 6 s.
 SIM_TEST(DLedgerSites, ARecoveryReadsSeveralPagesOverOneConnectionToTheOtherSite) {
   TwoSites s(ctx, sim, GroupMode::kDLedger, {{"mappedFileSizeCommitLog", "1048576"}});

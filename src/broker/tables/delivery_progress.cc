@@ -115,12 +115,12 @@ Result<void> DeliveryProgress::TakeJavas(Context& ctx, runtime::Directory& confi
   return timers.has_value() ? timers_.TakeJavas(ctx, *timers) : Result<void>();
 }
 
-Result<void> DeliveryProgress::Forget(Context& ctx, runtime::Directory& config, bool timers_too) {
+Result<void> DeliveryProgress::Forget(Context& ctx, runtime::Directory& config) {
   RMQ_TRY(const auto writing, writing_.Lock(ctx));
   state_ = {.delays = {.delivered_behind = 0}};
   follows_ = false;
   RMQ_TRY(WriteDelayProgress(ctx, config, {.delivered_behind = 0}));
-  return timers_too ? timers_.Forget(ctx) : Result<void>();
+  return timers_.Forget(ctx);
 }
 
 }  // namespace rmq::broker

@@ -53,7 +53,7 @@ class DeliveryProgress final : public Table<Deliveries, Deliveries> {
   Result<void> TakeJavas(Context& ctx, runtime::Directory& config, std::string_view delays,
                          std::optional<std::string_view> timers);
   // HA-14: a start finds in the log what was delivered. Durable when it returns.
-  Result<void> Forget(Context& ctx, runtime::Directory& config, bool timers_too);
+  Result<void> Forget(Context& ctx, runtime::Directory& config);
 
   Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
                     CommitLogOffset log_end) override;

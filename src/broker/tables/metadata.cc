@@ -387,8 +387,7 @@ Result<void> Metadata::LogWillBeCut(Context& ctx) {
   log_.ChangedOutsideLog();
   offsets_.RemoveGroup(wire::kTransGroup);
   offsets_.ForgetUnlogged();  // HA-43
-  // A leader's timers rest on committed messages alone, which are never cut.
-  RMQ_TRY(deliveries_.Forget(ctx, *directory_, /*timers_too=*/!config_.ha.elects()));
+  RMQ_TRY(deliveries_.Forget(ctx, *directory_));
   return Save(ctx);
 }
 
