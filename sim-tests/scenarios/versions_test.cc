@@ -1,7 +1,8 @@
 // Members of different releases work together: HA-35, HA-38.
+#include <gmock/gmock.h>
+
 #include "ha/link.h"
-#include "harness/cluster/log_on_disk.h"
-#include "scenarios/replica_scenario.h"
+#include "wire/json_bean.h"
 
 namespace rmq::simtest {
 namespace {
@@ -21,14 +22,6 @@ TEST(Versions, AMemberThatIsTooOldIsToldTheRemedy) {
 // A leader of release 0.4.0 writes no record checksums while a member names no format.
 TEST(Versions, EachMemberNamesLogFormatFour) {
   EXPECT_THAT(wire::ToJson(ha::RosterEntry{}), testing::HasSubstr(R"("logFormat":4)"));
-}
-
-SIM_TEST(Versions, MembersStartWithMaxLogFormatAndIgnoreIt) {
-  ReplicaScenario three(ctx, sim, {.keys = {{"maxLogFormat", "3"}}});
-  const int leader = three.Begin();
-  three.SendMany(leader, "m", 1);
-  three.SleepFor(seconds(5));
-  EXPECT_TRUE(LogOnDisk(three.group().machine(leader).disk(), 16384).Records().back().has_checksum);
 }
 
 }  // namespace

@@ -56,10 +56,10 @@ SIM_TEST(BrokerConfigFile, AMisspelledCriticalKeyStopsTheStartAndNamesTheRightOn
 
 // CONFIG-10.
 SIM_TEST(BrokerConfigFile, OtherUnknownKeysStopNothing) {
-  for (const char* text :
-       {"brokerIp=10.0.0.1", "brokerIP3=10.0.0.1", "sendMessageThreadPoolNum=4", "team=shop",
-        "storePathConsumeQueue=/q", "haSlaveFallbehindMax=1", "isEnableBatchPush=false",
-        "trustUnprovenServers=true", "flushDisktype=SYNC_FLUSH\nflushDiskType=SYNC_FLUSH"}) {
+  for (const char* text : {"brokerIp=10.0.0.1", "brokerIP3=10.0.0.1", "sendMessageThreadPoolNum=4",
+                           "team=shop", "storePathConsumeQueue=/q", "haSlaveFallbehindMax=1",
+                           "isEnableBatchPush=false", "trustUnprovenServers=true", "maxLogFormat=3",
+                           "flushDisktype=SYNC_FLUSH\nflushDiskType=SYNC_FLUSH"}) {
     EXPECT_EQ(RefusalOf(ctx, sim, text), "");
   }
 }
