@@ -149,6 +149,8 @@ class CutPair : public ReplicaScenario {
     EXPECT_TRUE(WaitUntil(context_, seconds(30),
                           [&] { return group().Promote(context_, client(), 1).has_value(); }));
     group().Designate(1);
+    // Until it serves, the new master would copy the end of the log from the old one.
+    EXPECT_EQ(AwaitMaster(0), 1);
     group().Start(0);
     EXPECT_EQ(AwaitMaster(1), 1);
     EXPECT_TRUE(WaitUntil(context_, seconds(30), [&] { return !Saved().id.empty(); }));
