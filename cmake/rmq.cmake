@@ -97,6 +97,8 @@ function(rmq_library)
   elseif(ARG_NAME IN_LIST RMQ_OPTIMIZED_LIBRARIES)
     target_compile_options(${target} PRIVATE -O1)
     rmq_precompile(${target} optimized)
+    # The linker keeps the first copy of an inline function, so the optimized copies go first.
+    target_link_options(${target} INTERFACE $<TARGET_FILE:${target}>)
   else()
     rmq_precompile(${target} product)
   endif()
