@@ -1,6 +1,7 @@
 // The thinnest path: two daemons and our own client in one simulated world.
 #include <gtest/gtest.h>
 
+#include "base/sweep_for_test.h"
 #include "harness/checkers/inspector.h"
 #include "harness/checkers/invariants.h"
 #include "harness/cluster/broker_view.h"
@@ -11,7 +12,7 @@
 namespace rmq::simtest {
 namespace {
 
-SIM_TEST_SEEDS(Cluster, DeliversEverythingWhenNothingFails, 5) {
+SIM_TEST_SEEDS(Cluster, DeliversEverythingWhenNothingFails, WholeOrPart(5, 1)) {
   Oracle oracle;
   Cluster cluster(sim, oracle, {});
   Model model(cluster);

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/sweep_for_test.h"
 #include "console/recording.h"
 #include "harness/occasions.h"
 #include "replay/no_return.h"
@@ -212,7 +213,8 @@ TEST(Script, KeepsDrawsWhateverTheirNamesContain) {
 
 // REPLAY-1. A recording for the Console holds the run as a script.
 TEST(Script, OfASeedReplaysToTheHashOfThatSeed) {
-  for (const RunRecord& recorded : RunTrials(RunSwarmSeed, {{.seed = 1}, {.seed = 2}})) {
+  for (uint64_t seed = 1; seed <= WholeOrPart(2U, 1U); ++seed) {
+    const RunRecord recorded = RunTrials(RunSwarmSeed, {{.seed = seed}}).front();
     const Result<RunRecord> read = RunRecord::FromScript(recorded.ToScript());
     ASSERT_TRUE(read.has_value()) << read.error().message();
     EXPECT_EQ(RunSwarmSeed({.seed = read->draws.seed, .replay = &read->draws}).run.hash,

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/sweep_for_test.h"
 #include "harness/checkers/invariants.h"
 #include "runtime/replace_file.h"
 
@@ -65,7 +66,7 @@ TEST(Twins, MustNotDecideByAWallClock) {
 
 // TWIN-3.
 TEST(Twins, OfTheSwarmDoTheSame) {
-  for (uint64_t seed = 1; seed <= 6; ++seed) {
+  for (uint64_t seed = 1; seed <= WholeOrPart(6U, 1U); ++seed) {
     for (const Violation& violation : RunTwins(RunSwarmSeed, {.seed = seed}).violations) {
       ADD_FAILURE() << "seed " << seed << ": " << CheckerInWords(violation.checker) << ": "
                     << violation.text;

@@ -1,7 +1,9 @@
 // Operators who change the configuration of a running broker: M39.
 #include <limits>
+#include <ranges>
 #include <set>
 
+#include "base/sweep_for_test.h"
 #include "broker/config/broker_config.h"
 #include "client/consumer/offset_calls.h"
 #include "scenarios/member.h"
@@ -121,7 +123,8 @@ int64_t Committed(Scenario& town, const std::string& group, int queue) {
 
 // M39. One key after the other is given each of its values while messages come and go, and then its
 // usual one again. Nothing expires: the log is one file.
-SIM_TEST_SEEDS(ConfigScenario, NoValueOfAHotKeyLosesAMessageOrStopsTheBrokerForGood, 2) {
+SIM_TEST_SEEDS(ConfigScenario, NoValueOfAHotKeyLosesAMessageOrStopsTheBrokerForGood,
+               WholeOrPart(2, 1)) {
   Scenario town(ctx, sim,
                 {.name_servers = 1,
                  .brokers = 1,
@@ -131,7 +134,7 @@ SIM_TEST_SEEDS(ConfigScenario, NoValueOfAHotKeyLosesAMessageOrStopsTheBrokerForG
   town.Begin(2);
   TestConsumer member(town, {.group = "group", .persist_interval = seconds(1)});
   Senders senders(town, 2, milliseconds(200));
-  for (const HotKey& key : HotKeys()) {
+  for (const HotKey& key : HotKeys() | std::views::stride(WholeOrPart(1, 6))) {
     SCOPED_TRACE(key.name);
     for (const std::string& value : key.legal) {
       EXPECT_EQ(Set(town, key.name, value), "") << value;

@@ -1,4 +1,5 @@
 // A disk that refuses or that hangs, while it is written to: M02, M06.
+#include "base/sweep_for_test.h"
 #include "client/producer/producer.h"
 #include "scenarios/scenario.h"
 #include "scenarios/senders.h"
@@ -30,7 +31,7 @@ std::string Refusal(Scenario& town, const MessageId& id) {
 }
 
 // M02. Java's process dies by a signal there, since it writes through a map of the file.
-SIM_TEST_SEEDS(DeviceScenario, ADeviceThatTurnsReadOnlyEndsNothingButWrites, 12) {
+SIM_TEST_SEEDS(DeviceScenario, ADeviceThatTurnsReadOnlyEndsNothingButWrites, WholeOrPart(12, 4)) {
   Scenario town(ctx, sim, OneBroker(sim));
   town.Begin(4);
   Senders senders(town, 4, milliseconds(5));
@@ -57,7 +58,8 @@ SIM_TEST_SEEDS(DeviceScenario, ADeviceThatTurnsReadOnlyEndsNothingButWrites, 12)
 }
 
 // M02. A file of the log, of a queue or of the index can't be made or grow.
-SIM_TEST_SEEDS(DeviceScenario, ADiskWithoutSpaceIsNamedAndWritableAgainWithoutARestart, 12) {
+SIM_TEST_SEEDS(DeviceScenario, ADiskWithoutSpaceIsNamedAndWritableAgainWithoutARestart,
+               WholeOrPart(12, 4)) {
   Scenario town(ctx, sim, OneBroker(sim));
   town.Begin(4);
   Senders senders(town, 4, milliseconds(5));
@@ -81,7 +83,7 @@ SIM_TEST_SEEDS(DeviceScenario, ADiskWithoutSpaceIsNamedAndWritableAgainWithoutAR
 }
 
 // M06. No operation of the disk ends for a while.
-SIM_TEST_SEEDS(DeviceScenario, AStalledDiskHoldsUpNobodyForLongerThanItStalls, 12) {
+SIM_TEST_SEEDS(DeviceScenario, AStalledDiskHoldsUpNobodyForLongerThanItStalls, WholeOrPart(12, 4)) {
   constexpr milliseconds kStalls[] = {milliseconds(200), milliseconds(1000), milliseconds(5000),
                                       milliseconds(30'000)};
   const milliseconds stall = kStalls[sim.seed() / 2 % std::size(kStalls)];

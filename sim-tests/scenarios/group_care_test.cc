@@ -1,4 +1,5 @@
 // A group keeps strangers out, repairs its members, and says whom it lacks.
+#include "base/sweep_for_test.h"
 #include "client/admin/admin.h"
 #include "ha/link.h"
 #include "ha/replica_state.h"
@@ -350,7 +351,7 @@ SIM_TEST(GroupLoss, AReaderOfMessagesThatAllMembersHaveLostGoesBackAlsoAtALaterL
 }
 
 // HA-26, BROKER-131. The first leader is killed when a follower has its epoch, and not its record.
-SIM_TEST_SEEDS(GroupLoss, TheNextLeaderRecordsALossThatTheFirstCouldNot, 4) {
+SIM_TEST_SEEDS(GroupLoss, TheNextLeaderRecordsALossThatTheFirstCouldNot, WholeOrPart(4, 1)) {
   ReplicaScenario three(ctx, sim, {});
   three.SendMany(three.Begin(), "kept", 3);
   three.SleepFor(seconds(20));

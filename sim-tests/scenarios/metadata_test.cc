@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "base/sweep_for_test.h"
 #include "client/admin/admin.h"
 #include "client/answer_error.h"
 #include "client/consumer/offset_calls.h"
@@ -62,7 +63,7 @@ ClusterOptions OneQuietBroker() {
   return {.name_servers = 1, .brokers = 1, .sync_flush = true, .broker_keys = QuietDisk()};
 }
 
-SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesATopicOldOrNew, 10) {
+SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesATopicOldOrNew, WholeOrPart(10, 2)) {
   Scenario town(ctx, sim, OneQuietBroker());
   town.Begin();
   const auto set = [&](int version) {
@@ -73,7 +74,7 @@ SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesATopicOldOrNew, 10) {
   });
 }
 
-SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesAGroupOldOrNew, 10) {
+SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesAGroupOldOrNew, WholeOrPart(10, 2)) {
   Scenario town(ctx, sim, OneQuietBroker());
   town.Begin();
   const auto set = [&](int version) {
@@ -88,7 +89,7 @@ SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesAGroupOldOrNew, 10) {
 
 // Offsets are not durable when they are answered, but a while later. After the restart the broker
 // writes nothing by itself that would repair what is torn.
-SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesOffsetsOldOrNew, 10) {
+SIM_TEST_SEEDS(MetadataScenario, APowerCutAtAnyStepLeavesOffsetsOldOrNew, WholeOrPart(10, 2)) {
   ClusterOptions options = OneQuietBroker();
   options.broker_keys.emplace_back("flushConsumerOffsetInterval", "1000");
   Scenario town(ctx, sim, options);

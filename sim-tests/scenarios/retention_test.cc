@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "base/sweep_for_test.h"
 #include "harness/retry.h"
 #include "runtime/gate.h"
 #include "scenarios/member.h"
@@ -141,7 +142,8 @@ struct SeekerToMin {
 
 // M11. Old files go one after the other while readers stand at the minimum; once in a while the
 // broker is killed at that.
-SIM_TEST_SEEDS(RetentionScenario, AReaderAtTheMinimumMissesNothingThatIsStillThere, 4) {
+SIM_TEST_SEEDS(RetentionScenario, AReaderAtTheMinimumMissesNothingThatIsStillThere,
+               WholeOrPart(4, 1)) {
   KeyValues keys = Keys();
   keys.emplace_back("cleanResourceInterval", "300");
   keys.emplace_back("deleteCommitLogFilesInterval", "0");

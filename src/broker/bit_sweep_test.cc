@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include "base/sweep_for_test.h"
 #include "broker/broker_for_test.h"
 
 namespace rmq::broker {
@@ -115,6 +116,7 @@ SIM_TEST_OPTIONS(BitSweep, NoChangedBitIsServed, 1, WithComplaints()) {
   ASSERT_EQ(before.by_key, before.messages);
   broker.Kill();
 
+  const unsigned stride = WholeOrPart(1U, 67U);
   unsigned places = 0;
   for (const auto& [path, file] : image.files) {
     disk.Restore(image);
@@ -124,8 +126,9 @@ SIM_TEST_OPTIONS(BitSweep, NoChangedBitIsServed, 1, WithComplaints()) {
     const size_t step = path.ends_with(".twin") || path.contains(".bak") ? 8 : 1;
     for (size_t at = 0; at < used; at += step) {
       if (bytes.find_first_not_of('\0', at) > at + 64) continue;  // Nothing uses this place.
+      if (++places % stride != 0) continue;
       disk.Restore(image);
-      disk.RotBit(path, at, ++places % 8).value();
+      disk.RotBit(path, at, places % 8).value();
       disk.DropCache();
       ExpectSameOrNamed(ctx, client, broker, path, before);
       ASSERT_FALSE(testing::Test::HasFailure())

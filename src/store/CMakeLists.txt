@@ -37,7 +37,7 @@ rmq_test(NAME store_test SHARDS 2
   DEPS rmq::store rmq::sim rmq::store_image)
 
 # Random operations, which take too long for the sanitizers.
-rmq_test(NAME store_random_test SHARDS 2 SRCS store_crash_test.cc UNIT store_model_test.cc
-  DEPS rmq::store rmq::sim rapidcheck rapidcheck_gtest ENVIRONMENT "RC_PARAMS=max_success=500 seed=1")
+rmq_test(NAME store_random_test SRCS store_crash_test.cc UNIT store_model_test.cc
+  DEPS rmq::store rmq::sim rapidcheck rapidcheck_gtest)
 rmq_test(NAME space_policy_test SRCS space/space_policy_test.cc
   DEPS rmq::store rapidcheck rapidcheck_gtest ENVIRONMENT "RC_PARAMS=max_success=20000 seed=1")

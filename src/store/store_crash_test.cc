@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 
+#include "base/sweep_for_test.h"
 #include "sim/sim_test.h"
 #include "store/batch_for_test.h"
 #include "store/log/commit_log.h"
@@ -308,25 +309,25 @@ sim::SimulationOptions OnDisk(sim::DiskPersonality personality) {
 }
 
 // STORE-11, STORE-62, STORE-69.
-SIM_TEST_OPTIONS(StoreCrash, SyncFlushKeepsEveryAnsweredMessage, 100,
+SIM_TEST_OPTIONS(StoreCrash, SyncFlushKeepsEveryAnsweredMessage, WholeOrPart(100, 10),
                  OnDisk(sim::DiskPersonality::kStrict)) {
   Ledger ledger{.mode = FlushMode::kSyncFlush};
   CrashAndRecover(ctx, sim, ledger, 4);
 }
 
 // STORE-10, STORE-69.
-SIM_TEST_OPTIONS(StoreCrash, AsyncFlushSurvivesTheDeathOfTheProcess, 100,
+SIM_TEST_OPTIONS(StoreCrash, AsyncFlushSurvivesTheDeathOfTheProcess, WholeOrPart(100, 10),
                  OnDisk(sim::DiskPersonality::kStrict)) {
   Ledger ledger{.mode = FlushMode::kAsyncFlush};
   CrashAndRecover(ctx, sim, ledger, 4);
 }
 
-SIM_TEST_OPTIONS(StoreCrash, HoldsOnExt4, 50, OnDisk(sim::DiskPersonality::kExt4)) {
+SIM_TEST_OPTIONS(StoreCrash, HoldsOnExt4, WholeOrPart(50, 6), OnDisk(sim::DiskPersonality::kExt4)) {
   Ledger ledger{.mode = sim.seed() % 2 == 0 ? FlushMode::kSyncFlush : FlushMode::kAsyncFlush};
   CrashAndRecover(ctx, sim, ledger, 4);
 }
 
-SIM_TEST_OPTIONS(StoreCrash, HoldsOnXfs, 50, OnDisk(sim::DiskPersonality::kXfs)) {
+SIM_TEST_OPTIONS(StoreCrash, HoldsOnXfs, WholeOrPart(50, 6), OnDisk(sim::DiskPersonality::kXfs)) {
   Ledger ledger{.mode = sim.seed() % 2 == 0 ? FlushMode::kSyncFlush : FlushMode::kAsyncFlush};
   CrashAndRecover(ctx, sim, ledger, 4);
 }

@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "base/sweep_for_test.h"
 #include "sim/sim_test.h"
 #include "store/store_for_test.h"
 #include "store/timer/timer_standby.h"
@@ -338,7 +339,7 @@ bool RunOnce(Context& ctx, Broker& broker, int& next) {
 }
 
 // TIMER-31, TIMER-40, TIMER-42, M33: whatever the moment of the crash and whatever it takes.
-SIM_TEST_SEEDS(TimerStore, LosesAndRepeatsNothingWhenItCrashes, /*seeds=*/300) {
+SIM_TEST_SEEDS(TimerStore, LosesAndRepeatsNothingWhenItCrashes, WholeOrPart(300, 60)) {
   sim::Machine& machine = sim.AddMachine("broker");
   const bool sync = sim.draws().Draw("sync flush", 0, 2) == 1;
   const StoreOptions options = SmallStore(sync ? FlushMode::kSyncFlush : FlushMode::kAsyncFlush);
@@ -619,7 +620,7 @@ SIM_TEST(TimerStore, FlushesAgainAfterAnyFailure) {
 }
 
 // TIMER-36, M09.
-SIM_TEST_SEEDS(TimerStore, LosesNothingWhenTheClockJumps, /*seeds=*/100) {
+SIM_TEST_SEEDS(TimerStore, LosesNothingWhenTheClockJumps, WholeOrPart(100, 20)) {
   Broker broker(ctx, sim.runtime());
   std::map<std::string, WallTime> due;
   const WallTime begin = broker.Now();
