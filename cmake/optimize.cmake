@@ -8,13 +8,16 @@ endif()
 set(profile ${PROJECT_SOURCE_DIR}/build/profile)
 set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/relative_paths)
 target_compile_options(rmq_options INTERFACE -fprofile-prefix-path=${CMAKE_BINARY_DIR})
-# The code of sim-tests only drives and judges the servers, so it gets no profile and less optimization.
-set(is_harness $<PATH:IS_PREFIX,${PROJECT_SOURCE_DIR}/sim-tests,$<TARGET_PROPERTY:SOURCE_DIR>>)
+# These folders carry no messages. They get no profile and less optimization, which shortens the build.
+set(cold_folders sim-tests src/apps/mqadmin src/console)
+list(TRANSFORM cold_folders REPLACE ".+" "$<PATH:IS_PREFIX,${PROJECT_SOURCE_DIR}/\\0,$<TARGET_PROPERTY:SOURCE_DIR>>")
+list(JOIN cold_folders "," cold_folders)
+set(is_cold $<OR:${cold_folders}>)
 
 if(RMQ_PROFILE STREQUAL "write")
   # The simulator has one thread.
   set(with_counters -fprofile-generate=${profile} -fprofile-update=single)
-  target_compile_options(rmq_options INTERFACE "$<IF:${is_harness},-O1,${with_counters}>")
+  target_compile_options(rmq_options INTERFACE "$<IF:${is_cold},-O1,${with_counters}>")
   target_link_options(rmq_options INTERFACE -fprofile-generate)
   return()
 endif()
@@ -32,7 +35,7 @@ set(by_profile
   -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
   # Objects also have machine code: for the client library, and for the programs that are only linked.
   -flto -ffat-lto-objects)
-target_compile_options(rmq_options INTERFACE "$<IF:${is_harness},-O2,${by_profile}>")
+target_compile_options(rmq_options INTERFACE "$<IF:${is_cold},-O2,${by_profile}>")
 target_link_options(rmq_options INTERFACE
   $<IF:$<IN_LIST:$<TARGET_PROPERTY:NAME>,mqbroker$<SEMICOLON>mqproxy$<SEMICOLON>mqstandalone>,-flto=auto,-fno-lto>
   -Wno-stringop-overflow -Wno-stringop-overread)
