@@ -127,19 +127,19 @@ function(rmq_test)
   if(NOT RMQ_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "" "NAME;SHARDS" "SRCS;DEPS;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(ARG "" "NAME;SHARDS" "SRCS;DEPS" ${ARGN})
   add_executable(${ARG_NAME})
   rmq_add_units(${ARG_NAME} ${ARG_SRCS})
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS} rmq::source_path_for_test
     GTest::gtest_main ${RMQ_ALLOCATOR})
   rmq_compile_as_test(${ARG_NAME})
   if(NOT ARG_SHARDS)
-    rmq_add_test_entry(${ARG_NAME} ${ARG_NAME} ${ARG_ENVIRONMENT})
+    rmq_add_test_entry(${ARG_NAME} ${ARG_NAME})
     return()
   endif()
   math(EXPR last "${ARG_SHARDS} - 1")
   foreach(shard RANGE ${last})
-    rmq_add_test_entry(${ARG_NAME}.${shard} ${ARG_NAME} ${ARG_ENVIRONMENT}
+    rmq_add_test_entry(${ARG_NAME}.${shard} ${ARG_NAME}
       GTEST_TOTAL_SHARDS=${ARG_SHARDS} GTEST_SHARD_INDEX=${shard})
     set_tests_properties(${ARG_NAME}.${shard} PROPERTIES COST ${ARG_SHARDS})  # Long programs begin first.
   endforeach()

@@ -40,4 +40,4 @@ rmq_test(NAME store_test SHARDS 2
 rmq_test(NAME store_random_test SRCS store_crash_test.cc UNIT store_model_test.cc
   DEPS rmq::store rmq::sim rapidcheck rapidcheck_gtest)
 rmq_test(NAME space_policy_test SRCS space/space_policy_test.cc
-  DEPS rmq::store rapidcheck rapidcheck_gtest ENVIRONMENT "RC_PARAMS=max_success=20000 seed=1")
+  DEPS rmq::store rapidcheck rapidcheck_gtest)

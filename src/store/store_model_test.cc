@@ -25,10 +25,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/sweep_for_test.h"
 #include "runtime/channel.h"
 #include "sim/simulation.h"
 #include "store/batch_for_test.h"
+#include "store/property_cases_for_test.h"
 #include "store/store_for_test.h"
 #include "wire/java_hash.h"
 
@@ -699,9 +699,7 @@ void Check(sim::DiskPersonality personality) {
 
 // STORE-8, STORE-10, STORE-11, STORE-27, STORE-28, STORE-30, STORE-33, STORE-34, STORE-44,
 // STORE-63, STORE-70.
-// RapidCheck takes its parameters from the environment. Those that the caller has set stay.
-[[maybe_unused]] const int kParametersAreSet = ::setenv(
-    "RC_PARAMS", WholeOrPart("max_success=500 seed=1", "max_success=40 seed=1"), /*replace=*/0);
+[[maybe_unused]] const bool kCasesAreSet = SetPropertyCases(500, 40);
 
 RC_GTEST_PROP(StoreModel, HoldsOnTheStrictestDisk, ()) {
   Check(sim::DiskPersonality::kStrict);

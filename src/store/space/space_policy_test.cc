@@ -1,5 +1,6 @@
 // The properties of the policy for space, over random states and over runs of a model store.
 #include "store/space/space_policy.h"
+#include "store/property_cases_for_test.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
@@ -11,6 +12,8 @@
 
 namespace rmq::store {
 namespace {
+
+[[maybe_unused]] const bool kCasesAreSet = SetPropertyCases(20'000, 2000);
 
 // From `least` to `most`, both included.
 int64_t Between(int64_t least, int64_t most) {
