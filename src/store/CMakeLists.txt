@@ -23,7 +23,6 @@ rmq_library(NAME store
 
 rmq_test(NAME store_test SHARDS 2
   SRCS
-    store_states_test.cc
     files/primary_file_test.cc files/state_file_test.cc
     index/index_file_test.cc
     log/hot_tail_test.cc log/log_positions_test.cc
@@ -31,6 +30,7 @@ rmq_test(NAME store_test SHARDS 2
     recovery/recovery_test.cc recovery/truncation_test.cc
     repair/queue_mender_test.cc
     timer/timer_files_test.cc timer/timer_store_test.cc
+    store_states_test.cc
   UNIT
     checksums_test.cc message_reader_test.cc message_store_test.cc replicated_log_test.cc retention_test.cc
     scrubber_test.cc store_failure_test.cc store_format_test.cc
