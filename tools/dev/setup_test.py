@@ -29,7 +29,7 @@ def llvm(version):
 class MockSystem(unittest.TestCase):
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name in ("bash", "cat", "dirname", "env", "grep", "sed", "sort"):
+        for name in ("bash", "cat", "dirname", "env", "flock", "grep", "sed", "sort"):
             (self.home / name).symlink_to(shutil.which(name))
 
     def mock(self, name, script=""):
@@ -80,6 +80,12 @@ class Setup(MockSystem):
     def test_debian_12_gets_the_listed_versions(self):
         self.mock_apt(boost("1.74") + boost("1.81") + llvm(14) + llvm(22) + llvm(23))
         self.assert_installs("build", boost("1.81") + llvm(22))
+
+    def test_a_second_setup_is_locked_out_while_apt_updates(self):
+        self.mock_apt([])
+        self.mock("apt-get", "flock --nonblock tools/setup cat /dev/null; echo $? > ~/second")
+        self.setup("run")
+        self.assertEqual((self.home / "second").read_text(), "1\n")
 
     def test_debian_13_gets_the_next_boost(self):
         self.mock_apt(boost("1.88") + boost("1.83") + llvm(22))

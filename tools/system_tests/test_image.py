@@ -42,9 +42,7 @@ ELF_AARCH64 = 183
 def installed_tools():
     if os.geteuid() != 0:
         raise servers.Trouble("the containers of this test need root")
-    with (servers.ROOT / "build/image.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # Each process of pytest comes here.
-        run(servers.ROOT / "tools/setup", "image", "image_test", seconds=1800)
+    run(servers.ROOT / "tools/setup", "image", "image_test", seconds=1800)
 
 
 @pytest.fixture(scope="module")
