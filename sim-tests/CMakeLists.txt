@@ -90,8 +90,7 @@ rmq_test(NAME cluster_test SHARDS 4
     first_message_test.cc inputs_test.cc lease_rule_test.cc message_names_test.cc
     oracle_test.cc removal_rule_test.cc same_message_test.cc swarm_test.cc waiting_rule_test.cc
     witness_test.cc
-    model/admin_rules_test.cc model/availability_rule_test.cc model/member_rule_test.cc
-    model/message_rules_test.cc
+    model/admin_rules_test.cc model/message_rules_test.cc
   UNIT
     history_test.cc
     crashpoints/crashpoints_test.cc

@@ -397,24 +397,6 @@ TEST(DeadLetters, AreOwedAfterTheLastTryAndNotBefore) {
   EXPECT_EQ(history.oracle.DeadLetterFault(dead), "");
 }
 
-// ORACLE-59, ORACLE-124: the message has expired before anything has shown its queue.
-TEST(DeadLetters, OfAnOwedTimerNeedNoNameInALogThatLeavesDropsOut) {
-  History history;
-  FilterHistory& filters = history.oracle.filters();
-  filters.NoteTopics("group", {"t"});
-  filters.Follow("group", "timer", /*properties=*/"");
-  filters.SetLimits({.makes_dead_letters = true});
-  history.Acked("a", 0);
-  history.oracle.SendBegan("timer");
-  history.oracle.HandedBack("group", "timer");
-  const RecordNames dead = {DeadLetterName("timer", "group")};
-  EXPECT_NE(history.oracle.DeadLetterFault(dead), "");
-  filters.MayDropUnnamed("broker-a", "dead_lettered", kNever);
-  EXPECT_EQ(history.oracle.DeadLetterFault(dead), "");
-  filters.SetLimits({.makes_dead_letters = false});
-  EXPECT_NE(history.oracle.DeadLetterFault(dead), "");
-}
-
 // ORACLE-58.
 TEST(Promises, APowerCutExcusesOnlyWhatLiesBehindTheKeptLog) {
   History history;

@@ -45,6 +45,9 @@ class RemovalDesk {
     response.ext_fields.Set("minOffset", min);
     Pass(RequestCode::kPullMessage, {}, response);
   }
+  [[nodiscard]] bool MayDropACommit() const {
+    return oracle_.WasDropRequested("broker-a", "commit_after_rollback");
+  }
   [[nodiscard]] std::string Verdict() const {
     return oracle_.violations().empty() ? "" : oracle_.violations().front().checker;
   }
@@ -63,6 +66,16 @@ SIM_TEST(RemovalRule, RejectsAMessageThatIsReadAfterItsPurge) {
   EXPECT_EQ(desk.Verdict(), "");
   desk.Pull(/*queue_offset=*/0, /*min=*/0);
   EXPECT_EQ(desk.Verdict(), "I17");
+}
+
+// SERVE-12.
+SIM_TEST(RemovalRule, ADroppedCommitNeedsARollbackOfTheSameTransaction) {
+  RemovalDesk desk(sim);
+  desk.Pass(RequestCode::kEndTransaction, {{"msgId", "A"}, {"commitOrRollback", "12"}});
+  desk.Pass(RequestCode::kEndTransaction, {{"msgId", "B"}, {"commitOrRollback", "8"}});
+  EXPECT_FALSE(desk.MayDropACommit());
+  desk.Pass(RequestCode::kEndTransaction, {{"msgId", "A"}, {"commitOrRollback", "8"}});
+  EXPECT_TRUE(desk.MayDropACommit());
 }
 
 SIM_TEST(RemovalRule, RejectsThatAPurgeTakesALaterMessage) {

@@ -8,14 +8,14 @@ endif()
 rmq_library(NAME harness
   SRCS
     checkers/auditor.cc checkers/causes.cc checkers/disk_witness.cc checkers/excuses.cc
-    checkers/filter_history.cc checkers/finder.cc checkers/inspector.cc checkers/link_witness.cc
+    checkers/finder.cc checkers/inspector.cc checkers/link_witness.cc
     checkers/log_auditor.cc checkers/log_comparison.cc checkers/message_contents.cc
     checkers/message_names.cc checkers/oracle.cc checkers/oracle_excuses.cc checkers/oracle_quiet.cc
     checkers/oracle_waiting.cc checkers/parsed_filter.cc checkers/promptness.cc checkers/queue_reader.cc
     checkers/replica_comparison.cc checkers/replication_port.cc checkers/same_message.cc
     checkers/site_witness.cc
-    model/availability_rule.cc model/dedup_windows.cc model/known_records.cc model/lease_rule.cc
-    model/lock_rule.cc model/member_rule.cc model/metadata_rule.cc model/model.cc model/offset_rule.cc
+    model/dedup_windows.cc model/known_records.cc model/lease_rule.cc
+    model/lock_rule.cc model/metadata_rule.cc model/model.cc model/offset_rule.cc
     model/proxied_acks.cc model/read_rule.cc model/registers.cc model/removal_rule.cc model/send_rule.cc
     model/sent_messages.cc model/status_rule.cc model/subscriptions.cc model/waiting_rule.cc
   UNIT
@@ -33,7 +33,7 @@ rmq_library(NAME harness
   UNIT
     workloads/admin_access.cc workloads/admin_changes.cc workloads/admin_monitoring.cc
     workloads/admin_reads.cc workloads/administration.cc workloads/administrator.cc workloads/caller.cc
-    workloads/consumers.cc workloads/forwarded_requests.cc workloads/group_plan.cc workloads/intruder.cc
+    workloads/consumers.cc workloads/group_plan.cc workloads/intruder.cc
     workloads/member.cc workloads/operator.cc workloads/plan.cc workloads/pop_channel.cc
     workloads/popping_members.cc workloads/producer_plan.cc workloads/producer_probes.cc
     workloads/producer_sends.cc workloads/producers.cc workloads/pulling_members.cc

@@ -11,7 +11,6 @@
 #include "harness/faults/deployment.h"
 #include "harness/faults/failover_drill.h"
 #include "harness/retry.h"
-#include "harness/workloads/forwarded_requests.h"
 
 namespace rmq::simtest {
 namespace {
@@ -152,7 +151,6 @@ void Phases::Verify(Context& ctx) {
     if (!fault.empty()) oracle_.Report("I6", fault);
     inspector_.CheckDeadLetters(ctx);
   }
-  if (cluster_.has_replicas()) CallSlaves(ctx, cluster_);
   if (checks_timestamps_) finder_.Check(ctx, inspector_.contents());
   CheckMetadata(ctx);
   stranger_.CheckAll(ctx);

@@ -28,7 +28,7 @@ class JudgedBroker {
       : cluster_(sim, oracle_, {.name_servers = 1, .brokers = 1}),
         sends_(cluster_),
         reads_(cluster_, sends_.records()),
-        offsets_(cluster_, sends_.records()) {}
+        offsets_(cluster_, sends_.records(), reads_.subscriptions()) {}
 
   void WriteLog(const std::string& records) {
     cluster_.broker_machine(0).disk().WriteFile(cluster_.LogOf(0).PathOf(0), records);

@@ -293,12 +293,6 @@ void ServedFaults::AwaitSettled(Context& ctx) {
 
 void ServedFaults::NoteJump() {
   has_settled_ = false;
-  for (int node = 0; node < cluster_.node_count(); ++node) {
-    cluster_.broker_machine(node).NoteFault(cluster_.sim().Now());
-  }
-  for (int i = 0; i < cluster_.name_server_count(); ++i) {
-    cluster_.name_server_machine(i).NoteFault(cluster_.sim().Now());
-  }
 }
 
 Result<void> ServedFaults::AwaitLeaders(Context& ctx) {

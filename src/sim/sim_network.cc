@@ -56,7 +56,6 @@ void SimNetwork::InitLink(Link& link) const {
 }
 
 void SimNetwork::SetOptions(const NetworkOptions& options) {
-  if (options_.has_faults()) storm_end_ = scheduler_.now();
   options_ = options;
   for (auto& [machines, link] : links_) InitLink(link);
 }
@@ -98,13 +97,11 @@ void SimNetwork::Mend(Machine& from, Machine& to) {
   Link& link = LinkBetween(from, to);
   if (link.partitions == 0) return;  // Healed with all others.
   --link.partitions;
-  link.last_fault = std::max(link.last_fault, scheduler_.now());
   RetryStalled();
 }
 
 void SimNetwork::Heal() {
   for (auto& [machines, link] : links_) {
-    if (link.partitions > 0) link.last_fault = std::max(link.last_fault, scheduler_.now());
     link.partitions = 0;
     link.clogged_until = Tick{};
   }
@@ -117,7 +114,6 @@ void SimNetwork::Heal() {
 void SimNetwork::Clog(Machine& from, Machine& to, nanoseconds duration) {
   Link& link = LinkBetween(from, to);
   link.clogged_until = std::max(link.clogged_until, scheduler_.now() + duration);
-  link.last_fault = std::max(link.last_fault, link.clogged_until);
   scheduler_.After(duration, [this] { RetryStalled(); });
 }
 
@@ -156,23 +152,7 @@ const Machine* SimNetwork::SilenceConnection(const Machine& from, uint64_t which
   if (open.empty()) return nullptr;
   SimConnection& chosen = *open[which % open.size()];
   chosen.Silence();
-  links_.at({from.number(), chosen.machine(1).number()}).last_fault = kNever;
   return &chosen.machine(1);
-}
-
-const Machine* SimNetwork::MachineNamed(std::string_view name) const {
-  const auto found = std::ranges::find(machines_, name, &Machine::name);
-  return found == machines_.end() ? nullptr : *found;
-}
-
-bool SimNetwork::HadFaultSince(const Machine& a, const Machine& b, Tick since) const {
-  const auto had_fault = [&](const Machine& from, const Machine& to) {
-    const auto found = links_.find({from.number(), to.number()});
-    if (found == links_.end()) return false;
-    const Link& link = found->second;
-    return link.partitions > 0 || link.loss_one_in > 0 || link.last_fault >= since;
-  };
-  return had_fault(a, b) || had_fault(b, a);
 }
 
 // --- machines, processes, names ---

@@ -66,14 +66,6 @@ class SimNetwork {
   // One of the open connections that `from` has made, chosen by `which`, carries nothing any more
   // (SIM-NET-8). Returns the machine at its other end; null if there is no connection.
   const Machine* SilenceConnection(const Machine& from, uint64_t which);
-  // Null if there is none.
-  [[nodiscard]] const Machine* MachineNamed(std::string_view name) const;
-  // Whether a link between the two has had a fault since `since`.
-  [[nodiscard]] bool HadFaultSince(const Machine& a, const Machine& b, Tick since) const;
-  // Whether the options have let all links fail by themselves since then.
-  [[nodiscard]] bool WasStormySince(Tick since) const {
-    return options_.has_faults() || storm_end_ >= since;
-  }
   void RegisterHost(std::string_view name, std::vector<IpAddress> ips);
   // From every machine, this port of 127.0.0.1 leads to the same port of `machine` (SIM-NET-9).
   void Publish(uint16_t port, Machine& machine) { published_[port] = &machine; }
@@ -110,7 +102,6 @@ class SimNetwork {
 
   Scheduler& scheduler_;
   NetworkOptions options_;
-  Tick storm_end_;
   std::vector<Machine*> machines_;
   Machine nowhere_;                                      // where addresses of no machine lead to
   std::map<std::pair<uint32_t, uint32_t>, Link> links_;  // by the numbers of the machines

@@ -126,78 +126,7 @@ bool WasGivenOne(Cause cause, Cluster& cluster, int node) {
   return false;
 }
 
-// ORACLE-125. Controllers that have lost their sets need the votes of all members (SITE-5).
-bool DependsOnSecondSite(Cluster& cluster, int broker, const Subject& subject) {
-  return subject.involves_all_servers || subject.involves_far_site ||
-         cluster.group(broker)->has_moved() ||
-         (cluster.shape(broker).has_controllers() && cluster.controllers().had_disk_replaced());
-}
-
-std::vector<int> NodesBehind(Cluster& cluster, const Subject& subject) {
-  std::vector<int> nodes;
-  for (int node = 0; node < cluster.node_count(); ++node) {
-    if (cluster.SiteOf(node) == kSecondSite &&
-        !DependsOnSecondSite(cluster, cluster.BrokerOf(node), subject)) {
-      continue;
-    }
-    if (subject.involves_all_servers ||
-        Cluster::BrokerName(cluster.BrokerOf(node)) == subject.broker) {
-      nodes.push_back(node);
-    }
-  }
-  return nodes;
-}
-
-sim::Simulation::Machines MachinesBehind(Cluster& cluster, const Subject& subject) {
-  sim::Simulation::Machines machines;
-  for (const int node : NodesBehind(cluster, subject)) {
-    machines.push_back(&cluster.broker_machine(node));
-    if (!cluster.shape(cluster.BrokerOf(node)).has_controllers()) continue;
-    for (sim::Machine* controller : cluster.ControllersAt(cluster.SiteOf(node)).machines()) {
-      if (std::ranges::count(machines, controller) == 0) machines.push_back(controller);
-    }
-  }
-  for (int i = 0; subject.involves_name_servers && i < cluster.name_server_count(); ++i) {
-    machines.push_back(&cluster.name_server_machine(i));
-  }
-  return machines;
-}
-
 }  // namespace
-
-bool HadProcessFault(Cluster& cluster, const Subject& subject) {
-  const auto had_fault = [&](const sim::Machine* machine) {
-    return machine != nullptr && cluster.sim().HadFaultSince(*machine, subject.began.at);
-  };
-  return std::ranges::any_of(MachinesBehind(cluster, subject), had_fault) ||
-         had_fault(cluster.sim().network().MachineNamed(subject.caller));
-}
-
-bool HadDiskFault(Cluster& cluster, const Subject& subject) {
-  return std::ranges::any_of(MachinesBehind(cluster, subject), [&](sim::Machine* machine) {
-    return machine->disk().HadFaultSince(subject.began.at);
-  });
-}
-
-bool HadNetworkFault(Cluster& cluster, const Subject& subject) {
-  const sim::SimNetwork& network = cluster.sim().network();
-  const sim::Machine* const caller = network.MachineNamed(subject.caller);
-  const sim::Simulation::Machines servers = MachinesBehind(cluster, subject);
-  for (const sim::Machine* one : servers) {
-    if (caller != nullptr && network.HadFaultSince(*one, *caller, subject.began.at)) return true;
-    for (const sim::Machine* other : servers) {
-      if (network.HadFaultSince(*one, *other, subject.began.at)) return true;
-    }
-  }
-  return false;
-}
-
-bool HasDamagedStore(Cluster& cluster, const Subject& subject) {
-  return std::ranges::any_of(NodesBehind(cluster, subject), [&](int node) {
-    return cluster.DiskIsDamaged(node) ||
-           (cluster.ReadHasFailed(node) && cluster.DiskHasFailed(node));
-  });
-}
 
 bool WasGiven(Cause causes, Cluster& cluster, int node) {
   // A mistake may do to a store what a crash or a failover does, but it damages no disk.

@@ -48,14 +48,6 @@ constexpr Cause operator|(Cause one, Cause other) {
 // Whether the run has given `node` one of `causes` until now.
 bool WasGiven(Cause causes, Cluster& cluster, int node);
 
-// What the simulator has done since `subject.began` to the servers that the subject depends on: the
-// members of its replica group and their controllers, and others if it says so.
-bool HadProcessFault(Cluster& cluster, const Subject& subject);
-bool HadDiskFault(Cluster& cluster, const Subject& subject);
-// Between those servers, or on the way to the subject's caller.
-bool HadNetworkFault(Cluster& cluster, const Subject& subject);
-bool HasDamagedStore(Cluster& cluster, const Subject& subject);
-
 // The node whose process is taking a step. -1: another process is.
 int RunningNode(Cluster& cluster);
 

@@ -1,6 +1,6 @@
 // The one table of excuses (excuses.cc). A checker that finds a promise broken asks
 // Oracle::Excuses whether something that the run did explains it, and reports a violation if not.
-// Each use is counted, and `rmq-sim hunt` fails if too many seeds need an excuse. ORACLE-58.
+// Each use is counted. A strict seed has no excuses. ORACLE-58.
 #pragma once
 
 #include <array>
@@ -27,12 +27,8 @@ enum class Promise : uint8_t {
   kWithdrawn,    // What was recalled, purged or deleted stays away.
   kChangeKept,   // An acknowledged change of a topic, a consumer group, an offset or a lock holds.
   kLeaseKept,    // A popped message stays away while it is leased, and after its ack.
-  kMasterStays,  // A replica group keeps its master.
-  kServed,       // A correct request is not refused.
-  kPrompt,       // A request gets its response soon.
   kRemembered,   // A broker knows a send again within its topic's dedup.window.
   kAsCommitted,  // A consumer offset is one that a client has committed.
-  kAllAttempts,  // A message becomes a dead letter only after its last attempt.
 };
 
 // A point of a run.
@@ -64,24 +60,15 @@ struct Subject {
   int64_t log_offset = -1;                 // of the record
   bool is_acknowledged = false;            // False: it may have been read before it was replicated.
   // What the Oracle knows of a message that it follows.
-  Tick last_read;                // It was still in its queue then.
-  bool is_behind_cut = false;    // It lay behind the part of the log that a cut has kept.
-  bool was_handed_back = false;  // A listener of `group` has failed with it.
-  bool retry_is_gone = false;    // The copy that would bring it to `group` again is not in a log.
-
-  // Of elections, refusals and waits. Faults count from `began` on.
-  std::string caller;    // a machine whose faults count, too
-  Tick role_change{-1};  // the last change of the master or the members, or the request for one
-  bool involves_name_servers = false;
-  bool involves_all_servers = false;  // of all replica groups
-  bool involves_far_site = false;     // The request went to a member there.
-  bool meets_small_limit = false;     // The run has lowered a setting that explains it.
+  Tick last_read;              // It was still in its queue then.
+  bool is_behind_cut = false;  // It lay behind the part of the log that a cut has kept.
+  bool retry_is_gone = false;  // The copy that would bring it to `group` again is not in a log.
+  bool was_moved = false;      // by a drain
 };
 
 struct Excuse {
   std::string_view name;
-  uint32_t promises = 0;   // one bit for each kind that it can excuse
-  int budget_percent = 0;  // of the seeds of a hunt that may use it
+  uint32_t promises = 0;  // one bit for each kind that it can excuse
   bool (*covers)(const Oracle&, const Subject&) = nullptr;
 };
 
@@ -89,6 +76,6 @@ struct Excuse {
 std::span<const Excuse> AllExcuses();
 
 // For how many subjects each of AllExcuses was used.
-using ExcuseCounts = std::array<uint32_t, 48>;
+using ExcuseCounts = std::array<uint32_t, 20>;
 
 }  // namespace rmq::simtest

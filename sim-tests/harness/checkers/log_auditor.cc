@@ -184,7 +184,6 @@ bool LogAuditor::HasReportedLoss(int broker, Tick since) const {
 
 void LogAuditor::NoteEvent(int node, std::string_view line) {
   const int broker = cluster_->BrokerOf(node);
-  if (line.starts_with("dropped: reason=")) NoteDrop(node, line);
   if (IsEvent(line, "store.failed")) {
     // The broker refuses all writes for so long before it exits.
     constexpr seconds kFailedStoreLingers{10};
@@ -214,28 +213,6 @@ void LogAuditor::NoteEvent(int node, std::string_view line) {
   }
 }
 
-// ORACLE-124. The first key of a message is its id.
-void LogAuditor::NoteDrop(int node, std::string_view line) {
-  constexpr size_t kMostLinesInAMinute = 100;  // BROKER-105
-  const std::string reason = FieldOfDrop(line, " reason=", ' ');
-  const std::string keys = FieldOfDrop(line, " keys=\"", '"');
-  const std::string broker = Cluster::BrokerName(cluster_->BrokerOf(node));
-  const Tick now = cluster_->sim().Now();
-  if (line.ends_with(kEndOfSumOfDrops)) return;
-  std::deque<Tick>& times = drop_lines_[{node, reason}];
-  times.push_back(now);
-  while (now - times.front() > seconds(61)) times.pop_front();
-  if (times.size() >= kMostLinesInAMinute) {
-    oracle_.filters().MayDropUnnamed(broker, reason, now + seconds(61));
-  }
-  const std::string id = keys.substr(0, keys.find(' '));
-  if (reason == "dead_lettered") oracle_.DeadLettered(broker, FieldOfDrop(line, " %DLQ%", '"'), id);
-  if (reason != "no_member_selects") return;
-  if (oracle_.DroppedAsUnselected(broker, FieldOfDrop(line, "consumer group ", ' '), id)) return;
-  oracle_.Report("I21", fmt::format("{} drops a message that a member has selected all along: {}",
-                                    cluster_->broker_machine(node).name(), line));
-}
-
 bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view line) const {
   if (line.starts_with("dropped: reason=")) return DropHasCause(node, line);
   if (IsEvent(line, "ha.settings-differ") &&
@@ -263,8 +240,8 @@ bool LogAuditor::DropHasCause(int node, std::string_view line) const {
   const std::string queue = FieldOfDrop(line, " topic=\"", '"');
   const std::string topic(wire::IsLiteQueue(queue) ? wire::ParentOfLiteQueue(queue) : queue);
   const std::string broker = Cluster::BrokerName(cluster_->BrokerOf(node));
-  // The Oracle checks the first three for each message. A one-way send shares its refusals with
-  // all other sends.
+  // The Oracle demands each message that all members of a consumer group select, whatever is
+  // logged for the first three. A one-way send shares its refusals with all other sends.
   if (reason == "transaction_given_up" || reason == "dead_lettered" ||
       reason == "no_member_selects" || reason == "oneway_refused" ||
       oracle_.WasDropRequested(broker, reason)) {

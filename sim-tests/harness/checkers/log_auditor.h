@@ -2,15 +2,13 @@
 // broker repairs its store. Each error, drop and repair must have a cause that the run gave that
 // broker: ORACLE-57, ORACLE-80.
 //
-// It also tells the Oracle which records expire or are dropped, and which queues are cleaned. It
+// It also tells the Oracle which records expire, and which queues are cleaned. It
 // passes lines and marks on. It is made before the Simulation, and outlives it.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/marks.h"
@@ -40,7 +38,6 @@ class LogAuditor final : public sim::LogSink, public MarkWatcher {
 
  private:
   void NoteEvent(int node, std::string_view line);
-  void NoteDrop(int node, std::string_view line);
   [[nodiscard]] bool HasCause(int node, runtime::LogLevel level, std::string_view line) const;
   // For a process that is no broker of the cluster.
   [[nodiscard]] bool HasCauseAtOther(std::string_view process, runtime::LogLevel level,
@@ -54,8 +51,6 @@ class LogAuditor final : public sim::LogSink, public MarkWatcher {
   std::vector<Cause> causes_of_marks_;  // for each of AllMarks(); kNone: the mark is no repair
   Cluster* cluster_ = nullptr;
   std::map<int, Tick> loss_reported_at_;  // by broker, the last time
-  // The times of the drop lines of the last minute, by node and reason.
-  std::map<std::pair<int, std::string>, std::deque<Tick>> drop_lines_;
 };
 
 }  // namespace rmq::simtest

@@ -84,7 +84,6 @@ Subject Oracle::SubjectOf(Number message, const MessageQueue& queue, const std::
   Subject subject = SubjectOf(message, queue);
   subject.group = group;
   subject.last_read = sends_[message].last_read;
-  subject.was_handed_back = IsSet(groups_[group].handed_back, message);
   subject.retry_is_gone = IsSet(groups_[group].retry_is_gone, message);
   return subject;
 }
@@ -185,25 +184,6 @@ void Oracle::GivenUp(const std::string& group, const MessageId& id) {
   Group& own = groups_[group];
   Set(own.given_up, number);
   if (!IsSet(own.got, number)) own.open_retries[number] = {DeadLetterName(id, group), kGivenUp};
-}
-
-bool Oracle::DroppedAsUnselected(const std::string& broker_name, const std::string& group,
-                                 const MessageId& id) {
-  const std::optional<Number> number = names_.Find(id);
-  if (!number.has_value()) return false;
-  filters_.Edit(broker_name, group).dropped.insert(id);
-  const MessageQueue home{.topic = sends_[*number].topic, .broker_name = broker_name};
-  return IsSet(groups_[group].may_be_gone, *number) ||
-         filters_.MayHaveBeenUnselected(SubjectOf(*number, home, group), Now().at);
-}
-
-// Any other dead letter needs a listener that has given it up, or it is missing in the end.
-void Oracle::DeadLettered(const std::string& broker_name, const std::string& group,
-                          const MessageId& id) {
-  const std::optional<Number> number = names_.Find(id);
-  if (!number.has_value()) return;
-  const MessageQueue home{.topic = sends_[*number].topic, .broker_name = broker_name};
-  if (filters_.MayBecomeDeadLetter(SubjectOf(*number, home, group))) GivenUp(group, id);
 }
 
 void Oracle::Read(const MessageId& id, const MessageQueue& queue, int64_t queue_offset) {

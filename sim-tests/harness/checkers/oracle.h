@@ -19,7 +19,6 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "harness/checkers/excuses.h"
-#include "harness/checkers/filter_history.h"
 #include "harness/checkers/message_contents.h"
 #include "harness/checkers/message_names.h"
 #include "harness/checkers/record_names.h"
@@ -66,8 +65,7 @@ class Oracle {
   void HandlingBegan(const MessageId& id, Tick now, nanoseconds doubt = {});
   // `group` has subscribed to something else, and must not get it.
   void NotFor(const std::string& group, const MessageId& id);
-  // Not all filters that `group` has in the course of the run select it, and the brokers do not
-  // look after that for this kind of group. See FilterHistory::Follow for the other kinds.
+  // Only some of the filters that `group` has in the course of the run select it.
   void MayMiss(const std::string& group, const MessageId& id);
   // A consumer of `group` got a message. `orderly`: the listener is promised the queue's order.
   void Delivered(const std::string& group, bool orderly, const MessageId& id,
@@ -86,15 +84,6 @@ class Oracle {
 
   // A broker has shown the smallest offset of a queue. ORACLE-97.
   void QueueShowsMinimum(const MessageQueue& queue, int64_t min);
-
-  // --- consumer groups whose members differ ---
-  FilterHistory& filters() { return filters_; }
-  [[nodiscard]] const FilterHistory& filters() const { return filters_; }
-  // A broker has logged that no member selects it any more. False: one does (ORACLE-124).
-  [[nodiscard]] bool DroppedAsUnselected(const std::string& broker_name, const std::string& group,
-                                         const MessageId& id);
-  // A broker has logged that it has become a dead letter.
-  void DeadLettered(const std::string& broker_name, const std::string& group, const MessageId& id);
 
   // --- what makes messages go ---
   TopicHistory& topics() { return topics_; }
@@ -363,7 +352,6 @@ class Oracle {
   MessageContents messages_;
   MessageNames names_;
   TopicHistory topics_;
-  FilterHistory filters_;
   std::vector<Send> sends_;  // by number
   std::map<MessageQueue, Queue> queues_;
   QueueEntry* last_queue_ = nullptr;  // that was asked for: mostly the next one too

@@ -208,17 +208,6 @@ std::string Oracle::DeadLetterFault(const RecordNames& names) {
     for (Number i = 0; i < own.handed_back.size(); ++i) {
       if (!own.handed_back[i] || IsSet(own.given_up, i) || sends_[i].damaged) continue;
       if (!names.contains(DeadLetterName(names_[i], group))) continue;
-      const Send& send = sends_[i];
-      const auto is_excused_at = [&](const QueueEntry& queue) {
-        return IsExcused(Promise::kAllAttempts, group, i,
-                         {.topic = send.topic, .broker_name = queue.first.broker_name});
-      };
-      // A timer, a transaction or a send without a response has no known queue until the queues
-      // are read, and it may have expired by then.
-      if (send.queue != nullptr ? is_excused_at(*send.queue)
-                                : std::ranges::any_of(queues_, is_excused_at)) {
-        continue;
-      }
       return fmt::format("'{}' is a dead letter of group {} before its last try", names_[i], group);
     }
   }

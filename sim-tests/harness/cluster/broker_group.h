@@ -75,8 +75,6 @@ class BrokerGroup {
   // The operator is about to let the other site take over.
   void NoteTakeover() { had_takeover_ = has_moved_ = true; }
   [[nodiscard]] bool had_takeover() const { return had_takeover_; }
-  // False: the second site has had only learners so far.
-  [[nodiscard]] bool has_moved() const { return has_moved_; }
   // Those of the member's site.
   [[nodiscard]] ControllerFleet& ControllersOf(int member) const {
     return cluster_.ControllersAt(shape_.SiteOf(member));

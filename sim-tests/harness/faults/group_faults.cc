@@ -506,8 +506,6 @@ void CarryOut(Context& ctx, Cluster& cluster, BrokerGroup& group, const GroupFau
 
 Result<void> ElectMember(Context& ctx, Cluster& cluster, BrokerGroup& group, int member,
                          int controller) {
-  // ORACLE-110: the Model does not see requests to controllers.
-  group.machine(member).NoteFault(cluster.sim().Now() + seconds(3));
   const BrokerAt elected = cluster.node_at(group.node(member));
   const auto client = MakeAdminClient(cluster, cluster.sim().runtime());
   const auto response =

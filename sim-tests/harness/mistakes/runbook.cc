@@ -159,7 +159,6 @@ void Runbook::Intervene(Context& ctx, const Status& status, int attempt) {
 void Runbook::RepeatTakeover(Context& ctx, const Status& status) {
   if (!status.masters.empty() || !status.text.contains("a takeover has begun generation")) return;
   RMQ_REACHED("swarm: the operator repeats a takeover because no site has a master");
-  machine(0).NoteFault(cluster_.sim().Now() + kOperatorWaits);  // ORACLE-110
   (void)MoveToSite(ctx, client_, MoveOf(broker_, home_, /*is_forced=*/true), kOperatorWaits);
 }
 

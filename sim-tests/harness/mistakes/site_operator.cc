@@ -158,8 +158,6 @@ void SiteOperator::Move(Context& ctx, bool is_forced) {
     moves.Spawn("move", [this, runbook, is_forced](Context& own) {
       const client::SiteMove move = MoveOf(runbook->broker(), OtherSite(home_), is_forced);
       const std::string fault = WaitUntilFine(own, kSiteServes, [&] {
-        // ORACLE-110: the Model sees no request of this phase.
-        runbook->machine(0).NoteFault(cluster_.sim().Now() + kSiteCommandWaits);
         const Result<void> moved = MoveToSite(own, client_, move, kSiteCommandWaits);
         return moved.has_value() ? std::string() : moved.error().ToString();
       });

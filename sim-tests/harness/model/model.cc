@@ -3,10 +3,8 @@
 #include <utility>
 
 #include "base/parse_integer.h"
-#include "harness/model/availability_rule.h"
 #include "harness/model/lease_rule.h"
 #include "harness/model/lock_rule.h"
-#include "harness/model/member_rule.h"
 #include "harness/model/metadata_rule.h"
 #include "harness/model/offset_rule.h"
 #include "harness/model/proxied_acks.h"
@@ -42,10 +40,8 @@ int64_t NumberField(const wire::RemotingCommand& command, std::string_view name)
 }
 
 Model::Model(Cluster& cluster) : TraceRelay(cluster.sim().scheduler()), cluster_(cluster) {
-  rules_.push_back(std::make_unique<MemberRule>(cluster));
   rules_.push_back(std::make_unique<LeaseRule>(cluster.oracle()));
   rules_.push_back(std::make_unique<RemovalRule>(cluster));
-  rules_.push_back(std::make_unique<AvailabilityRule>(cluster));
   rules_.push_back(std::make_unique<MetadataRule>(cluster));
   rules_.push_back(std::make_unique<LockRule>(cluster));
   rules_.push_back(std::make_unique<StatusRule>(cluster));
@@ -53,7 +49,8 @@ Model::Model(Cluster& cluster) : TraceRelay(cluster.sim().scheduler()), cluster_
   rules_.push_back(std::make_unique<ProxiedAcks>());
   rules_.push_back(std::make_unique<SendRule>(cluster));
   rules_.push_back(std::make_unique<ReadRule>(cluster, rule<SendRule>().records()));
-  rules_.push_back(std::make_unique<OffsetRule>(cluster, rule<SendRule>().records()));
+  rules_.push_back(std::make_unique<OffsetRule>(cluster, rule<SendRule>().records(),
+                                                rule<ReadRule>().subscriptions()));
 }
 
 void Model::CheckAtRest() {

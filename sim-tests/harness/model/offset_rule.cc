@@ -53,22 +53,6 @@ void OffsetRule::Requested(const Exchange& call) {
   }
 }
 
-// MEMBERS-6: a commit stops at the first owed message.
-bool OffsetRule::MayBeHeldBack(const std::string& group, const MessageQueue& queue,
-                               int64_t offset) {
-  const Oracle& oracle = cluster_.oracle();
-  if (!oracle.filters().HasDiffered(group, queue.topic) ||
-      !records_.IsBeforeCommit(group, queue, offset)) {
-    return false;
-  }
-  // After a cut or a deletion the known record may be a former one at that offset.
-  const KnownRecords::Places& places = records_.InQueue(queue);
-  const auto known = places.find(offset);
-  return known == places.end() || oracle.WasDeleted(queue.broker_name, queue.topic) ||
-         oracle.WasCutSince(queue.broker_name, known->second.subject.began.cuts) ||
-         oracle.filters().MayBeOwed(group, queue.topic, known->second.properties);
-}
-
 bool OffsetRule::MayFollowExpired(const MessageQueue& queue, int64_t offset) {
   if (!cluster_.oracle().messages_have_expired()) return false;
   const KnownRecords::Places& places = records_.InQueue(queue);
@@ -97,9 +81,12 @@ void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& res
                              cluster_.oracle().WasDeleted(queue.broker_name, queue.topic) ||
                              cluster_.oracle().WasPurged(queue.broker_name, queue.topic) ||
                              MayFollowExpired(queue, offset));
+  // MEMBERS-6: a commit stops at the first owed message.
+  const bool may_be_held_back = subscriptions_.HaveDiffered(group, queue.topic) &&
+                                records_.IsBeforeCommit(group, queue, offset);
   if (committed.contains(offset) || may_be_start || wire::IsLmq(queue.topic) ||
       wire::IsSystemGroup(group) || moved_by_broker_.contains({group, queue.topic}) ||
-      moved_by_broker_.contains({group, ""}) || MayBeHeldBack(group, queue, offset)) {
+      moved_by_broker_.contains({group, ""}) || may_be_held_back) {
     return;
   }
   Oracle& oracle = cluster_.oracle();

@@ -8,12 +8,14 @@
 #include "harness/cluster/cluster.h"
 #include "harness/model/known_records.h"
 #include "harness/model/rule.h"
+#include "harness/model/subscriptions.h"
 
 namespace rmq::simtest {
 
 class OffsetRule final : public Rule {
  public:
-  OffsetRule(Cluster& cluster, KnownRecords& records) : cluster_(cluster), records_(records) {}
+  OffsetRule(Cluster& cluster, KnownRecords& records, const Subscriptions& subscriptions)
+      : cluster_(cluster), records_(records), subscriptions_(subscriptions) {}
 
   void Requested(const Exchange& call) override;
   void Answered(const Exchange& call, const wire::RemotingCommand& response) override;
@@ -21,10 +23,10 @@ class OffsetRule final : public Rule {
  private:
   // Whether the message in front of `offset` may have expired with its log file.
   bool MayFollowExpired(const MessageQueue& queue, int64_t offset);
-  bool MayBeHeldBack(const std::string& group, const MessageQueue& queue, int64_t offset);
 
   Cluster& cluster_;
   KnownRecords& records_;
+  const Subscriptions& subscriptions_;
   // By group and topic; an empty topic stands for all. The broker works out their offsets, because
   // of a pop, a reset or a clone.
   std::set<std::pair<std::string, std::string>> moved_by_broker_;

@@ -74,7 +74,7 @@ bool HasKey(const wire::StoredMessage& record, std::string_view key) {
 }  // namespace
 
 void ReadRule::Requested(const Exchange& call) {
-  if (call.code() == wire::RequestCode::kHeartBeat) subscriptions_.HeartbeatRequested(call);
+  subscriptions_.Requested(call);
   limits_may_have_changed_ |= call.code() == wire::RequestCode::kUpdateBrokerConfig &&
                               call.request.body.text().contains("maxTransfer");
 }
@@ -151,7 +151,7 @@ void ReadRule::CheckPull(const Exchange& call, const wire::RemotingCommand& resp
                               response.code, response.remark, pull.next, pull.min, pull.max));
   }
   if (response.remark == "OWED_MESSAGE" &&
-      !cluster_.oracle().filters().HasDiffered(pull.group, pull.queue.topic)) {
+      !subscriptions_.HaveDiffered(pull.group, pull.queue.topic)) {
     return Report("I5", call, "sent back to an owed message, though its members are alike");
   }
   // A replica that has not asked the store sends no remark (HA-83, HA-84).
@@ -234,11 +234,8 @@ void ReadRule::CheckAgainstKnownQueue(const Pull& pull, Records records) {
       records = records.subspan(1);
     }
     if (!records.empty() && records.front().queue_offset.value == offset) continue;
-    if (!filters.AllSelect(record.properties)) {
-      NotePass(pull, record);
-      continue;
-    }
-    if (MaySkip(pull, offset, record) || is_excused(record, /*may_be_older=*/offset < first))
+    if (!filters.AllSelect(record.properties) || MaySkip(pull, offset) ||
+        is_excused(record, /*may_be_older=*/offset < first))
       continue;
     return Report(
         "I6", pull.call,
@@ -246,22 +243,12 @@ void ReadRule::CheckAgainstKnownQueue(const Pull& pull, Records records) {
   }
 }
 
-// ORACLE-122.
-void ReadRule::NotePass(const Pull& pull, const KnownRecord& record) {
-  FilterHistory& history = cluster_.oracle().filters();
-  if (!history.Follows(pull.group, record.subject.record)) return;
-  history.Edit(pull.queue.broker_name, pull.group).passes[record.subject.record] = {
-      .cuts_before = pull.call.began.cuts, .answered = cluster_.sim().Now()};
-}
-
 // Where members differ, a pull leaves out what was committed behind an owed message (MEMBERS-7),
 // and the retries that are for other members (MEMBERS-11).
-bool ReadRule::MaySkip(const Pull& pull, int64_t offset, const KnownRecord& record) {
-  const FilterHistory& history = cluster_.oracle().filters();
-  const std::string& topic = pull.queue.topic;
-  return history.HasDiffered(pull.group, topic) &&
+bool ReadRule::MaySkip(const Pull& pull, int64_t offset) {
+  return subscriptions_.HaveDiffered(pull.group, pull.queue.topic) &&
          (records_.IsBeforeCommit(pull.group, pull.queue, offset) ||
-          (wire::IsRetryTopic(topic) && history.MayBeOwed(pull.group, topic, record.properties)));
+          wire::IsRetryTopic(pull.queue.topic));
 }
 
 // BROKER-15. A pull that misses its message still gets it when its time is over. No fault explains

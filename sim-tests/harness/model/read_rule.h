@@ -21,6 +21,8 @@ class ReadRule final : public Rule {
   void Requested(const Exchange& call) override;
   void Answered(const Exchange& call, const wire::RemotingCommand& response) override;
 
+  [[nodiscard]] const Subscriptions& subscriptions() const { return subscriptions_; }
+
  private:
   using Records = std::span<const wire::StoredMessage>;
   // A pull with its response.
@@ -44,8 +46,7 @@ class ReadRule final : public Rule {
   void CheckPull(const Exchange& call, const wire::RemotingCommand& response, Records records);
   void CheckPulledRecords(const Pull& pull, Records records);
   void CheckAgainstKnownQueue(const Pull& pull, Records records);
-  void NotePass(const Pull& pull, const KnownRecord& record);
-  bool MaySkip(const Pull& pull, int64_t offset, const KnownRecord& record);
+  bool MaySkip(const Pull& pull, int64_t offset);
   void CheckWasWoken(const Pull& pull, const wire::StoredMessage& first);
   void CheckPop(const Exchange& call, Records records);
   void CheckQuery(const Exchange& call, Records records);

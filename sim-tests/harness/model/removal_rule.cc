@@ -33,6 +33,7 @@ void RemovalRule::Requested(const Exchange& call) {
   using enum wire::RequestCode;
   using Kind = TopicHistory::Kind;
   if (call.node < 0) return;
+  NoteRequestedDrop(call);
   const wire::RemotingCommand& request = call.request;
   const auto topic = [&] { return TextField(request, "topic"); };
   if (call.code() == kPurgeTopic) {
@@ -56,6 +57,24 @@ void RemovalRule::Requested(const Exchange& call) {
         NoteAttributes(call, config.topic_name, fmt::format("{}={}", key, value));
       }
     }
+  }
+}
+
+// SERVE-12: the drops that a client can ask for, apart from those of TopicHistory.
+void RemovalRule::NoteRequestedDrop(const Exchange& call) {
+  if (call.code() == wire::RequestCode::kEndTransaction) {
+    const int64_t end = NumberField(call.request, "commitOrRollback");
+    if (end == 0) return;  // The outcome is unknown.
+    if (transaction_ends_.try_emplace(TextField(call.request, "msgId"), end).first->second != end) {
+      oracle_.NoteDropRequested(call.broker_name(), "commit_after_rollback");
+    }
+  } else if (wire::IsSend(call.code())) {
+    const auto header = wire::ViewSendMessageHeader(call.request);
+    if (header.has_value() && header->topic == wire::kTimerTopic) {
+      oracle_.NoteDropRequested(call.broker_name(), "undeliverable");
+    }
+  } else if (call.request.body.text().contains(R"("retryQueueNums":0)")) {
+    oracle_.NoteDropRequested(call.broker_name(), "no_retry_queue");
   }
 }
 

@@ -36,6 +36,7 @@ class RemovalRule final : public Rule {
 
   void Begin(const Exchange& call, const std::string& topic, TopicHistory::Change change);
   void NoteAttributes(const Exchange& call, const std::string& topic, std::string_view attributes);
+  void NoteRequestedDrop(const Exchange& call);
   void CheckRecords(const Exchange& call, const wire::RemotingCommand& response);
 
   Cluster& cluster_;
@@ -43,6 +44,7 @@ class RemovalRule final : public Rule {
   std::map<int, LogPosition> last_acknowledged_;                     // by broker
   std::multimap<std::pair<uint64_t, int32_t>, Removal> unanswered_;  // by connection and opaque
   std::map<std::pair<int, std::string>, std::vector<Removal>> removals_;  // by broker and topic
+  std::map<std::string, int64_t> transaction_ends_;  // the first one requested, by message id
 };
 
 }  // namespace rmq::simtest

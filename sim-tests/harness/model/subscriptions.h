@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,12 +28,23 @@ class PossibleFilters {
 
 class Subscriptions {
  public:
-  void HeartbeatRequested(const Exchange& call);
+  void Requested(const Exchange& call);
+  // Whether the members of `group` have named two filters for `topic`. For a retry topic: two
+  // filters for any topic, or two sets of topics.
+  [[nodiscard]] bool HaveDiffered(const std::string& group, const std::string& topic) const;
   PossibleFilters OfPull(const wire::RemotingCommand& pull);
   PossibleFilters OfPop(const wire::RemotingCommand& pop);
 
  private:
+  struct Variety {
+    std::set<std::set<std::string>> topic_sets;
+    std::map<std::string, std::set<const ParsedFilter*>> filters;  // by topic
+  };
+
+  void HeartbeatRequested(const Exchange& call);
+
   ParsedFilters parsed_;
+  std::map<std::string, Variety> varieties_;  // by group
   // By group and topic: each filter that a heartbeat has named, and its highest version.
   std::map<std::pair<std::string, std::string>,
            std::map<std::pair<std::string, std::string>, int64_t>>

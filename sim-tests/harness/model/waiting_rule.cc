@@ -264,7 +264,7 @@ void WaitingRule::CheckCameOnce(const Message& message, int broker) {
   Subject subject = SubjectOf(message, broker, oracle_.Now());
   if (!shares_origin && unmoved <= stored && !message.sends.empty()) {
     subject.began = message.sends.front().began;
-    subject.involves_all_servers = true;
+    subject.was_moved = true;
   }
   if (!oracle_.Excuses(Promise::kOnce, subject)) {
     Report(message, broker,

@@ -6,28 +6,10 @@
 #include "harness/occasions.h"
 
 namespace rmq::simtest {
-namespace {
-
-// SWARM-96.
-KeyValues DrawLowMemberLimits(sim::Draws& draws) {
-  KeyValues keys;
-  if (draws.Chance("knob: short grace of filters", sim::kNoObject, 1, 4)) {
-    keys.emplace_back("subscriptionGraceMillis", "3000");
-  }
-  if (draws.Chance("knob: short wait for members", sim::kNoObject, 1, 4)) {
-    keys.emplace_back("maxWaitForMemberMillis", "5000");
-  }
-  if (draws.Chance("knob: few owed messages", sim::kNoObject, 1, 4)) {
-    keys.emplace_back("maxOwedMessages", "40");
-  }
-  return keys;
-}
-
-}  // namespace
 
 KeyValues Plan::BrokerKeys() const {
   KeyValues keys = producers.BrokerKeys();
-  keys.insert(keys.end(), low_member_limits.begin(), low_member_limits.end());
+  if (has_short_grace) keys.emplace_back("subscriptionGraceMillis", "3000");
   if (std::ranges::any_of(topics, &TopicPlan::has_light_queues)) {
     keys.insert(keys.end(), {{"enableLmq", "true"}, {"enableMultiDispatch", "true"}});
   }
@@ -98,9 +80,8 @@ Plan DrawPlan(sim::Draws& draws, const PlanChoices& choices) {
     if (choices.grows && i == 0) plan.groups.back().topics = plan.TopicNames();
     if (!choices.may_use_clocks) plan.groups.back().failing_one_in = 0;
   }
-  if (std::ranges::any_of(plan.groups, &GroupPlan::has_releases)) {
-    plan.low_member_limits = DrawLowMemberLimits(draws);
-  }
+  plan.has_short_grace = std::ranges::any_of(plan.groups, &GroupPlan::has_releases) &&
+                         draws.Chance("knob: short grace of filters", sim::kNoObject, 1, 4);
   plan.producers = DrawProducers(draws, choices.may_wait_long && choices.may_use_clocks);
   plan.producers.some_wait = choices.may_use_clocks;
   plan.producers.checks_types &=

@@ -21,7 +21,7 @@ struct Plan {
   bool is_set_up = false;
   bool has_proxies = false;
   wire::HeaderType header_type = wire::HeaderType::kJson;
-  KeyValues low_member_limits;  // SWARM-96: settings of the brokers
+  bool has_short_grace = false;  // SWARM-96
 
   // The settings that the brokers need for this.
   [[nodiscard]] KeyValues BrokerKeys() const;

@@ -32,12 +32,6 @@ void Scene::Announce(const MessageId& id, const client::Message& message, Tick n
   oracle.SendBegan(id, not_before, message.topic);
   for (const GroupPlan& group : plan.groups) {
     const GroupPlan::Wish wish = group.WishFor(message);
-    if (wish == GroupPlan::Wish::kDependsOnTime && group.has_known_filters()) {
-      wire::Properties properties = message.properties;
-      if (!message.tags.empty()) properties.Set(wire::kPropertyTags, message.tags);
-      oracle.filters().Follow(group.name, id, properties.ToString());
-      continue;
-    }
     for (int member = 0; member < group.members; ++member) {
       if (wish == GroupPlan::Wish::kUnwanted) oracle.NotFor(group.AudienceOf(member), id);
       if (wish == GroupPlan::Wish::kDependsOnTime) oracle.MayMiss(group.AudienceOf(member), id);
