@@ -420,7 +420,63 @@ TEST(Promises, APurgeExcusesOnlyTheMessagesOfItsTopicAtItsBroker) {
   EXPECT_EQ(history.Verdict(), "");
   history.oracle.QueueShowsMinimum(kOther, 1);
   EXPECT_EQ(history.Verdict(), "I1");
-  EXPECT_EQ(history.ExcusesUsed(), "the topic was purged: 1");
+  EXPECT_EQ(history.ExcusesUsed(),
+            "a purge or the reserve.time has raised its queue's minimum past it: 1");
+}
+
+// ORACLE-97.
+TEST(Promises, APurgeExcusesOnlyTheOffsetsThatTheBrokerHasReported) {
+  History history;
+  history.Acked("a", 0);
+  history.Acked("b", 1);
+  history.oracle.topics()
+      .Edit("broker-a", "t")
+      .changes.push_back({.kind = TopicHistory::Kind::kPurge});
+  history.oracle.QueueShowsMinimum(kQueue, 1);
+  history.oracle.Committed("group", kQueue, 1);
+  EXPECT_EQ(history.Verdict(), "");
+  history.oracle.Committed("group", kQueue, 2);
+  EXPECT_EQ(history.Verdict(), "I5");
+}
+
+TEST(Promises, APurgedMessageIsRemovedAndNotLost) {
+  History history;
+  history.Acked("a", 0);
+  history.oracle.topics()
+      .Edit("broker-a", "t")
+      .changes.push_back({.kind = TopicHistory::Kind::kPurge});
+  history.oracle.CheckDurable({{kQueue, {.min = 1, .max = 1}}});
+  EXPECT_EQ(history.Verdict(), "");
+  EXPECT_EQ(history.oracle.removed(), 1U);
+  EXPECT_EQ(history.oracle.lost(), 0U);
+  EXPECT_EQ(history.oracle.CountExcusedMessages(), 0U);
+}
+
+// SWARM-101.
+TEST(Promises, AStrictSeedExcusesNoPowerCut) {
+  History history;
+  history.oracle.ExcuseNothing();
+  history.Acked("a", 0);
+  history.PowerCut();
+  history.Holds({});
+  EXPECT_EQ(history.Verdict(), "I1");
+}
+
+// ORACLE-118.
+TEST(Promises, AfterAMistakeAMessageIsOwedAtAnyOffset) {
+  History history;
+  for (const char* id : {"a", "b", "timer", "recalled"}) history.oracle.SendBegan(id, Tick{}, "t");
+  history.oracle.SendOk("a", kQueue, 0, 0);
+  history.oracle.SendWaits("timer");
+  history.oracle.WillCome("timer");
+  history.oracle.SendWaits("recalled");
+  history.oracle.FollowOnlyIds();
+  history.oracle.SendOk("b", kQueue, 0, 0);
+  history.Handled("b", 0);
+  history.Handled("a", 1);
+  history.AllGotEverything();
+  EXPECT_EQ(history.Verdict(), "");
+  EXPECT_EQ(history.oracle.UnreadSince(Tick{1}).size(), 3U);
 }
 
 TEST(Promises, AMessageWithoutAnAckIsOwedOnceItIsFoundInItsQueue) {

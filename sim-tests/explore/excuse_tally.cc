@@ -2,53 +2,41 @@
 
 #include <fmt/format.h>
 
-#include <cmath>
+#include <ranges>
 
 namespace rmq::simtest {
 
-void ExcuseTally::Add(const ExcuseCounts& counts) {
+void ExcuseTally::Add(const ExcuseCounts& counts, uint64_t acked, uint64_t excused) {
   ++seeds_;
-  rows_.resize(AllExcuses().size());
-  for (size_t i = 0; i < rows_.size(); ++i) {
-    rows_[i].excuse = AllExcuses()[i];
-    rows_[i].uses += counts.at(i);
-    rows_[i].seeds += counts.at(i) > 0 ? 1 : 0;
+  acked_ += acked;
+  excused_ += excused;
+  for (size_t i = 0; i < counts.size(); ++i) {
+    uses_.at(i) += counts.at(i);
+    seeds_of_excuses_.at(i) += counts.at(i) > 0 ? 1 : 0;
   }
-}
-
-// Four standard deviations and two seeds more: a short hunt must not fail by chance.
-std::vector<std::string_view> ExcuseTally::OverBudget() const {
-  std::vector<std::string_view> names;
-  for (const Row& row : rows_) {
-    const double share = row.excuse.budget_percent / 100.0;
-    const double expected = share * static_cast<double>(seeds_);
-    if (static_cast<double>(row.seeds) > expected + 4 * std::sqrt(expected * (1 - share)) + 2) {
-      names.push_back(row.excuse.name);
-    }
-  }
-  return names;
 }
 
 std::string ExcuseTally::ToString() const {
-  std::string text;
-  for (const Row& row : rows_) {
-    if (row.uses == 0) continue;
-    text += fmt::format("excused {:>7} times in {:>3} % of the seeds (budget {:>3} %): {}\n",
-                        row.uses, (100 * row.seeds + seeds_ - 1) / seeds_,
-                        row.excuse.budget_percent, row.excuse.name);
+  if (acked_ == 0) return {};
+  std::string text = fmt::format(
+      "excuses cover {:.1f} % of the swarm's acknowledged messages, apart from reported removals\n",
+      100.0 * static_cast<double>(excused_) / static_cast<double>(acked_));
+  for (size_t i = 0; i < AllExcuses().size(); ++i) {
+    if (uses_.at(i) == 0) continue;
+    text += fmt::format("excused {:>7} times in {:>3} % of the seeds: {}\n", uses_.at(i),
+                        (uint64_t{100} * seeds_of_excuses_.at(i) + seeds_ - 1) / seeds_,
+                        AllExcuses()[i].name);
   }
   return text;
 }
 
 void ExcuseTally::PutInto(Results& results) const {
-  uint64_t uses = 0;
-  for (const Row& row : rows_) uses += row.uses;
-  results.Put("excused", uses);
-  results.PutEach("excuses", rows_, [&](const Row& row) {
-    results.Put("name", std::string(row.excuse.name));
-    results.Put("uses", row.uses);
-    results.Put("seeds", row.seeds);
-    results.Put("budgetPercent", row.excuse.budget_percent);
+  results.Put("promises", acked_);
+  results.Put("excused", excused_);
+  results.PutEach("excuses", std::views::iota(size_t{0}, AllExcuses().size()), [&](size_t i) {
+    results.Put("name", std::string(AllExcuses()[i].name));
+    results.Put("uses", uint64_t{uses_.at(i)});
+    results.Put("seeds", uint64_t{seeds_of_excuses_.at(i)});
   });
 }
 

@@ -1,28 +1,19 @@
 // ORACLE-58.
 #include "explore/excuse_tally.h"
 
-#include <gmock/gmock.h>
+#include <gtest/gtest.h>
 
 namespace rmq::simtest {
 namespace {
 
-// A hunt of 1,000 seeds, of which so many in a hundred use the first excuse.
-ExcuseTally HuntThatUsesTheFirstExcuse(int percent) {
+TEST(ExcuseTally, PrintsTheSharesOfMessagesAndOfSeeds) {
   ExcuseTally tally;
-  for (int seed = 0; seed < 1000; ++seed) tally.Add({seed % 100 < percent ? 7U : 0U});
-  return tally;
-}
-
-TEST(ExcuseTally, NamesAnExcuseThatFarMoreSeedsUseThanItsBudget) {
-  const Excuse& first = AllExcuses().front();
-  EXPECT_THAT(HuntThatUsesTheFirstExcuse(first.budget_percent).OverBudget(), testing::IsEmpty());
-  EXPECT_THAT(HuntThatUsesTheFirstExcuse(first.budget_percent + 8).OverBudget(),
-              testing::ElementsAre(first.name));
-}
-
-TEST(ExcuseTally, PrintsTheUsesAndTheShareOfSeeds) {
-  EXPECT_THAT(HuntThatUsesTheFirstExcuse(2).ToString(),
-              testing::StartsWith("excused     140 times in   2 % of the seeds"));
+  tally.Add({7}, /*acked=*/150, /*excused=*/5);
+  tally.Add({}, /*acked=*/50, /*excused=*/0);
+  EXPECT_EQ(
+      tally.ToString(),
+      "excuses cover 2.5 % of the swarm's acknowledged messages, apart from reported removals\n"
+      "excused       7 times in  50 % of the seeds: the record is damaged\n");
 }
 
 }  // namespace

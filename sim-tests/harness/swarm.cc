@@ -231,6 +231,8 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   report.delivered = oracle.delivered();
   report.lost = oracle.lost();
   report.lost_within_promise = oracle.lost_within_promise();
+  report.removed = oracle.removed();
+  report.excused = oracle.CountExcusedMessages();
   report.faults = oracle.faults();
   for (const auto& [kind, count] : report.faults) report.fault_count += count;
   report.excuses = oracle.excuse_counts();
@@ -284,10 +286,10 @@ std::string SwarmReport::Verdict() const {
 
 std::string SwarmReport::Summary() const {
   std::string text = fmt::format(
-      "seed {} hash {} events {} time {:.1f} s sent {} acked {} delivered {} lost {} ({} excused) "
-      "faults {}",
+      "seed {} hash {} events {} time {:.1f} s sent {} acked {} delivered {} removed {} "
+      "lost {} ({} excused) faults {}",
       seed, run.hash.ToString(), run.steps, static_cast<double>(run.time.ns) / 1e9, sent, acked,
-      delivered, lost, lost_within_promise, fault_count);
+      delivered, removed, lost, lost_within_promise, fault_count);
   for (const auto& [kind, count] : faults) text += fmt::format(" [{} x{}]", kind, count);
   return text;
 }
@@ -307,6 +309,7 @@ void SwarmReport::PutInto(Results& results) const {
   results.Put("sent", sent);
   results.Put("acked", acked);
   results.Put("delivered", delivered);
+  results.Put("removed", removed);
   results.Put("lost", lost);
   results.Put("lostExcused", lost_within_promise);
   results.PutEach("faults", faults, [&](const auto& fault) {

@@ -52,7 +52,8 @@ struct SwarmReport {
   size_t delivered = 0;
   size_t lost = 0;                 // of the acked messages
   size_t lost_within_promise = 0;  // of the lost ones
-  size_t owed_after_mistakes = 0;  // messages of the last phase (SWARM-91)
+  size_t removed = 0;              // of the acked messages, as a user has asked. They are not lost.
+  size_t excused = 0;              // of the acked messages, for anything but a reported removal
   ExcuseCounts excuses{};
   sim::RunReport run;
 

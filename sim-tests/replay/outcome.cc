@@ -91,9 +91,10 @@ std::string DescribeOutcome(const SwarmReport& report, std::string_view remark) 
   text += fmt::format("seed {} hash {} events {} time {:.1f} s\n", report.seed,
                       report.run.hash.ToString(), report.run.steps,
                       static_cast<double>(report.run.time.ns) / 1e9);
-  text += fmt::format("messages: {} sent, {} acknowledged, {} delivered, {} lost ({} excused)\n",
-                      report.sent, report.acked, report.delivered, report.lost,
-                      report.lost_within_promise);
+  text += fmt::format(
+      "messages: {} sent, {} acknowledged, {} delivered, {} removed, {} lost ({} excused)\n",
+      report.sent, report.acked, report.delivered, report.removed, report.lost,
+      report.lost_within_promise);
   return text + DescribeFaults(report);
 }
 

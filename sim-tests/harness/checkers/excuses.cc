@@ -10,6 +10,7 @@ namespace rmq::simtest {
 namespace {
 
 using enum Promise;
+using enum Excuse::Kind;
 
 template <typename... Kinds>
 constexpr uint32_t Of(Kinds... kinds) {
@@ -42,6 +43,11 @@ bool IsOlderThan(const Oracle& oracle, const Subject& subject) {
              time - kRounding;
 }
 
+bool MayBePurgedOrTooOld(const Oracle& oracle, const Subject& subject) {
+  return WasRemoved<TopicHistory::Kind::kPurge>(oracle, subject) ||
+         IsOlderThan<&TopicHistory::Topic::reserve_time>(oracle, subject);
+}
+
 constexpr auto kExcuses = std::to_array<Excuse>({
     {"the record is damaged", kMessageIsGone | Of(kSamePlace, kOnTime, kWithdrawn, kLeaseKept),
      [](const Oracle& oracle, const Subject& subject) { return oracle.IsDamaged(subject.record); }},
@@ -52,14 +58,24 @@ constexpr auto kExcuses = std::to_array<Excuse>({
     {"the log file has expired", kMessageIsGone,
      [](const Oracle& oracle, const Subject& subject) {
        return oracle.HasExpired(subject.record, subject.topic);
-     }},
-    {"the topic was purged", kMessageIsGone, WasRemoved<TopicHistory::Kind::kPurge>},
+     },
+     kReportedRemoval},
+    {"a purge or the reserve.time has raised its queue's minimum past it", kMessageIsGone,
+     [](const Oracle& oracle, const Subject& subject) {
+       return subject.queue_offset >= 0 && MayBePurgedOrTooOld(oracle, subject) &&
+              subject.queue_offset <
+                  oracle.ShownMinimumOf({subject.topic, subject.broker, subject.queue_id});
+     },
+     kReportedRemoval},
+    {"a purge or the reserve.time may have taken it from an unknown offset", kMessageIsGone,
+     [](const Oracle& oracle, const Subject& subject) {
+       return subject.queue_offset < 0 && MayBePurgedOrTooOld(oracle, subject);
+     },
+     kRemoval},
     {"the topic was deleted", kMessageIsGone | Of(kSamePlace, kLeaseKept),
-     WasRemoved<TopicHistory::Kind::kDeletion>},
-    {"the topic's reserve.time is over", kMessageIsGone,
-     IsOlderThan<&TopicHistory::Topic::reserve_time>},
+     WasRemoved<TopicHistory::Kind::kDeletion>, kRemoval},
     {"the lite topic has expired", Of(kDelivered, kInOrder, kOnce, kSamePlace, kLeaseKept),
-     IsOlderThan<&TopicHistory::Topic::lite_expiration>},
+     IsOlderThan<&TopicHistory::Topic::lite_expiration>, kRemoval},
     {"an operator has moved the group past it", Of(kDelivered, kInOrder),
      [](const Oracle& oracle, const Subject& subject) {
        return oracle.topics().Had(TopicHistory::Kind::kReset, subject.broker, subject.topic,
@@ -84,12 +100,6 @@ constexpr auto kExcuses = std::to_array<Excuse>({
     {"a power cut may have taken the record of a lease", Of(kLeaseKept),
      [](const Oracle& oracle, const Subject& subject) {
        return oracle.WasCutSince(subject.broker, subject.began.cuts);
-     }},
-    // STORE-62: a store time may have no checksum.
-    {"a power cut left zeros in a store time", Of(kOnTime),
-     [](const Oracle& oracle, const Subject& subject) {
-       return subject.store_time_ms % 256 == 0 &&
-              oracle.WasCutSince(subject.broker, subject.began.cuts);
      }},
     {"a failover undid the change", Of(kChangeKept, kLeaseKept, kWithdrawn),
      [](const Oracle& oracle, const Subject& subject) {

@@ -55,8 +55,8 @@ struct Subject {
   Tick answered = kNever;
   nanoseconds time_error{0};               // by how much something was too early or too late
   std::optional<nanoseconds> clock_doubt;  // None: that of the broker since `began`.
-  int64_t store_time_ms = -1;              // of the record by which the error was measured
   int32_t queue_id = -1;                   // of the record
+  int64_t queue_offset = -1;               // of the record
   int64_t log_offset = -1;                 // of the record
   bool is_acknowledged = false;            // False: it may have been read before it was replicated.
   // What the Oracle knows of a message that it follows.
@@ -67,9 +67,16 @@ struct Subject {
 };
 
 struct Excuse {
+  enum class Kind : uint8_t {
+    kFault,
+    kRemoval,          // A user has asked for it.
+    kReportedRemoval,  // The same, and the broker has named the offsets.
+  };
+
   std::string_view name;
   uint32_t promises = 0;  // one bit for each kind that it can excuse
   bool (*covers)(const Oracle&, const Subject&) = nullptr;
+  Kind kind = Kind::kFault;
 };
 
 // The first one that covers a subject is used.

@@ -57,6 +57,8 @@ void Oracle::SendOk(const MessageId& id, const MessageQueue& queue, int64_t queu
   send.queue = &QueueOf(queue);
   send.queue_offset = queue_offset;
   send.commit_log_offset = commit_log_offset;
+  send.acked_at = Now().at;
+  send.will_come = true;
   ++acked_;
   Observe(number, queue, queue_offset, "acked");
   send.promised =
@@ -71,26 +73,24 @@ bool Oracle::IsOfThisLife(const Send& send, const MessageQueue& queue) const {
 }
 
 // The Oracle follows each cut of a log itself, so the table need not look at earlier ones.
-Subject Oracle::SubjectOf(Number message, const MessageQueue& queue) const {
+Subject Oracle::SubjectOf(Number message, const MessageQueue& queue, int64_t offset) const {
   const Send& send = sends_[message];
   return {.broker = queue.broker_name,
           .record = names_[message],
           .topic = queue.topic,
           .began = {.at = send.began.at, .cuts = cuts_},
+          .queue_id = queue.queue_id,
+          .queue_offset = offset,
           .is_behind_cut = !send.promised};
 }
 
-Subject Oracle::SubjectOf(Number message, const MessageQueue& queue, const std::string& group) {
-  Subject subject = SubjectOf(message, queue);
+bool Oracle::IsExcused(Promise promise, const std::string& group, Number message,
+                       const MessageQueue& queue, int64_t offset) {
+  Subject subject = SubjectOf(message, queue, offset);
   subject.group = group;
   subject.last_read = sends_[message].last_read;
   subject.retry_is_gone = IsSet(groups_[group].retry_is_gone, message);
-  return subject;
-}
-
-bool Oracle::IsExcused(Promise promise, const std::string& group, Number message,
-                       const MessageQueue& queue) {
-  return Excuses(promise, SubjectOf(message, queue, group));
+  return Excuses(promise, subject);
 }
 
 void Oracle::SendFailed(const MessageId& id) {
@@ -109,7 +109,7 @@ std::optional<Oracle::Number> Oracle::Find(const MessageId& id, const MessageQue
 // I2: an offset means one message. A slot that a power cut made doubtful may be filled anew.
 bool Oracle::Observe(Number message, const MessageQueue& queue, int64_t queue_offset,
                      const char* how) {
-  const Send& send = sends_[message];
+  Send& send = sends_[message];
   Queue& seen = QueueOf(queue).second;
   if (queue_offset < seen.first || queue_offset - seen.first > kLargestOffset) {
     Report("I2", fmt::format("{} at {} offset {}: '{}': no queue has such an offset", how,
@@ -120,6 +120,11 @@ bool Oracle::Observe(Number message, const MessageQueue& queue, int64_t queue_of
     Report("aborted read",
            fmt::format("{} at {} offset {}: '{}', whose send was answered as not stored", how,
                        ToString(queue), queue_offset, names_[message]));
+  }
+  if (!follows_offsets_) return false;
+  if (queue.topic == send.topic) {
+    send.home = &QueueOf(queue);
+    send.home_offset = queue_offset;
   }
   const bool promised = IsOfThisLife(send, queue) && !send.damaged;
   std::vector<Slot>& slots = seen.slots;
@@ -196,8 +201,10 @@ void Oracle::Read(const MessageId& id, const MessageQueue& queue, int64_t queue_
   // A repeated send may be stored again after the acknowledged message was removed.
   const bool is_acked_place = send.outcome == Outcome::kOk && send.queue->first == queue &&
                               send.queue_offset == queue_offset;
-  if (send.outcome == Outcome::kOk && !is_acked_place && send.queue->first.topic == queue.topic)
+  if (follows_offsets_ && send.outcome == Outcome::kOk && !is_acked_place &&
+      send.queue->first.topic == queue.topic) {
     return;
+  }
   send.last_read = Now().at;
   if (send.outcome == Outcome::kOk) return;
   send.queue = &QueueOf(queue);
@@ -206,13 +213,15 @@ void Oracle::Read(const MessageId& id, const MessageQueue& queue, int64_t queue_
 
 // Replicas let log files expire each by itself, so they show different minimums (ORACLE-52).
 void Oracle::QueueShowsMinimum(const MessageQueue& queue, int64_t min) {
-  if (min <= 0 || messages_have_expired_) return;
+  if (min <= 0) return;
   Queue& seen = QueueOf(queue).second;
+  seen.shown_min = std::max(seen.shown_min, min);
+  if (messages_have_expired_) return;
   int64_t at = std::max(seen.checked_min, seen.first);
   for (; at < min && seen.Find(at) != nullptr; ++at) {
     const Slot& slot = *seen.Find(at);
     if (slot.message == kNobody || !slot.promised) continue;
-    Subject gone = SubjectOf(slot.message, queue);
+    Subject gone = SubjectOf(slot.message, queue, at);
     // The minimum may be one of the topic as it was before a deletion.
     if (WasDeleted(queue.broker_name, queue.topic)) gone.began.at = Tick{};
     if (Excuses(Promise::kKept, gone)) continue;
@@ -220,6 +229,11 @@ void Oracle::QueueShowsMinimum(const MessageQueue& queue, int64_t min) {
                              ToString(queue), at));
   }
   seen.checked_min = at;
+}
+
+int64_t Oracle::ShownMinimumOf(const MessageQueue& queue) const {
+  const auto found = queues_.find(queue);
+  return found == queues_.end() ? 0 : found->second.shown_min;
 }
 
 // I5. What the watermark has passed is not looked at again before the next quiet point.
@@ -241,7 +255,7 @@ void Oracle::CheckHandled(const std::string& group, const MessageQueue& queue, i
     const Slot& slot = slots[static_cast<size_t>(at - first)];
     if (slot.message == kNobody || !slot.promised || handled.IsDoneWith(slot.message) ||
         IsSet(handled.handed_back, slot.message) ||
-        IsExcused(Promise::kDelivered, group, slot.message, queue)) {
+        IsExcused(Promise::kDelivered, group, slot.message, queue, at)) {
       continue;
     }
     Report("I5", fmt::format("group {} has committed offset {} of {} without having handled '{}' "

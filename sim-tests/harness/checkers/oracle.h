@@ -44,7 +44,14 @@ class Oracle {
   [[nodiscard]] Moment Now() const;
 
   // Whether an excuse of the table covers this broken promise. It is counted once for a subject.
-  bool Excuses(Promise promise, const Subject& subject);
+  bool Excuses(Promise promise, const Subject& subject) {
+    return UseExcuse(promise, subject) != nullptr;
+  }
+  // SWARM-101: the table is not asked.
+  void ExcuseNothing() { is_strict_ = true; }
+  [[nodiscard]] bool is_strict() const { return is_strict_; }
+  // How many acknowledged messages have needed an excuse other than a reported removal.
+  [[nodiscard]] size_t CountExcusedMessages() const;
   [[nodiscard]] const ExcuseCounts& excuse_counts() const { return excuse_counts_; }
 
   // Senders make their messages here, and CheckSameMessage compares what is received.
@@ -60,6 +67,10 @@ class Oracle {
   // Answered with a code that says: not stored. Whatever ends otherwise (time-out, reset, death of
   // the client) stays unknown: the message may be there, once or more often.
   void SendFailed(const MessageId& id);
+  // A timer or a half message is acknowledged. It has no offset in its queue yet.
+  void SendWaits(const MessageId& id) { sends_[NumberOf(id)].acked_at = Now().at; }
+  // Such a message has to come: it will not be recalled, or its transaction has committed.
+  void WillCome(const MessageId& id) { sends_[NumberOf(id)].will_come = true; }
 
   // A listener has got it and goes to work. Wrong clocks may have shortened its delay by `doubt`.
   void HandlingBegan(const MessageId& id, Tick now, nanoseconds doubt = {});
@@ -84,6 +95,8 @@ class Oracle {
 
   // A broker has shown the smallest offset of a queue. ORACLE-97.
   void QueueShowsMinimum(const MessageQueue& queue, int64_t min);
+  // The largest of those.
+  [[nodiscard]] int64_t ShownMinimumOf(const MessageQueue& queue) const;
 
   // --- what makes messages go ---
   TopicHistory& topics() { return topics_; }
@@ -190,6 +203,21 @@ class Oracle {
     return expired_topics_.contains({id, std::string(topic)});
   }
 
+  // --- an operator's mistakes ---
+  // ORACLE-118. A restore gives offsets again, and a recovery brings messages back at new ones. So
+  // from now on the Oracle follows each message by its id, and judges no offset and no order.
+  void FollowOnlyIds() { follows_offsets_ = false; }
+  [[nodiscard]] bool follows_offsets() const { return follows_offsets_; }
+  struct Owed {
+    MessageId id;
+    std::string topic;
+    Interval send;
+    bool waits = false;  // It is delayed, timed or in a transaction.
+  };
+  // The messages that have to be in a queue, and that no call of Read has shown since `since`.
+  [[nodiscard]] std::vector<Owed> UnreadSince(Tick since) const;
+  [[nodiscard]] bool IsAcknowledged(std::string_view id) const;
+
   // --- quiet points ---
   using WaitingMessage = std::pair<MessageId, MessageQueue>;  // and the queue where it belongs
   // `contents` is what a queue holds now, from its first to its last offset.
@@ -238,8 +266,10 @@ class Oracle {
   size_t acked() const { return acked_; }
   size_t delivered() const { return delivered_; }
   // Acked messages that were not in their places when last looked for, with or without an excuse.
+  // Those that a user has asked to remove are counted apart.
   size_t lost() const;
-  size_t lost_within_promise() const { return lost_; }
+  size_t lost_within_promise() const;
+  size_t removed() const;
   // Called once for each log line "fault: …", so that a summary and a timeline count alike.
   void CountFault(const std::string& kind) { ++faults_[kind]; }
   const std::map<std::string, int>& faults() const { return faults_; }
@@ -275,6 +305,7 @@ class Oracle {
     int64_t begin = 0;        // what lay in front has expired
     int64_t first = 0;        // the offset of slots[0]
     int64_t checked_min = 0;  // by QueueShowsMinimum
+    int64_t shown_min = 0;
 
     Slot* Find(int64_t offset) {
       const auto at = static_cast<size_t>(offset - first);
@@ -295,10 +326,17 @@ class Oracle {
     Moment began;
     Tick last_read;  // in its own topic, at a quiet point
     bool was_read = false;
-    bool damaged = false;  // its place in the log went bad
-    Tick not_before;       // of a delayed one
-    bool missing = false;  // it was not in its place when last looked for
-    bool lost = false;     // gone with an excuse, and no longer owed
+    bool damaged = false;     // its place in the log went bad
+    Tick not_before;          // of a delayed one
+    bool missing = false;     // it was not in its place when last looked for
+    bool lost = false;        // gone with an excuse, and no longer owed
+    bool removed = false;     // That excuse is a removal.
+    bool is_excused = false;  // for anything but a reported removal
+    Tick acked_at = kNever;
+    bool will_come = false;
+    // Where it was last seen in its own topic.
+    const QueueEntry* home = nullptr;
+    int64_t home_offset = -1;
   };
 
   struct Group {
@@ -325,6 +363,10 @@ class Oracle {
     }
   };
 
+  // Null: none covers it.
+  const Excuse* UseExcuse(Promise promise, const Subject& subject);
+  // Whether an excuse lets an acknowledged message be missing from its place. It is then lost.
+  bool ExcuseLoss(Number message);
   Number NumberOf(const MessageId& id);  // a new one, if it has none
   QueueEntry& QueueOf(const MessageQueue& queue);
   // nullopt: it was never sent, which is reported.
@@ -337,15 +379,15 @@ class Oracle {
   void CheckLossIsASuffix();
   void PromiseAgain(const std::map<MessageQueue, QueueContents>& contents);
   void CheckHandled(const std::string& group, const MessageQueue& queue, int64_t from, int64_t to);
-  // The promise about a message in that queue, as it stands now.
-  [[nodiscard]] Subject SubjectOf(Number message, const MessageQueue& queue) const;
+  // The promise about a message in that queue, as it stands now. -1: its offset is not known.
   [[nodiscard]] Subject SubjectOf(Number message, const MessageQueue& queue,
-                                  const std::string& group);
+                                  int64_t offset = -1) const;
   // Whether the group has not got the message yet, and has to.
   bool IsOwed(const std::string& group, Number message);
   bool IsExcused(Promise promise, const std::string& group, Number message,
-                 const MessageQueue& queue);
+                 const MessageQueue& queue, int64_t offset = -1);
   [[nodiscard]] bool IsOfThisLife(const Send& send, const MessageQueue& queue) const;
+  // Whether its messages may go in other ways than with their log file.
   [[nodiscard]] bool HidesMessages(const MessageQueue& queue) const;
   void ForgetOffsets(QueueEntry& queue);
 
@@ -356,6 +398,8 @@ class Oracle {
   std::map<MessageQueue, Queue> queues_;
   QueueEntry* last_queue_ = nullptr;  // that was asked for: mostly the next one too
   std::map<std::string, Group> groups_;
+  bool is_strict_ = false;
+  bool follows_offsets_ = true;
   bool messages_expire_ = false;
   bool messages_have_expired_ = false;
   std::map<std::string, int64_t> latest_log_begin_;  // by broker, among its members
@@ -381,7 +425,6 @@ class Oracle {
   std::function<void(const Violation&)> watcher_;
   size_t acked_ = 0;
   size_t delivered_ = 0;
-  size_t lost_ = 0;
   std::map<std::string, int> faults_;  // by kind
 };
 

@@ -215,17 +215,26 @@ Moment Oracle::Now() const {
   return {.at = cluster_ == nullptr ? Tick{} : cluster_->sim().Now(), .cuts = cuts_};
 }
 
-bool Oracle::Excuses(Promise promise, const Subject& subject) {
+const Excuse* Oracle::UseExcuse(Promise promise, const Subject& subject) {
+  if (is_strict_) return nullptr;
   const std::span<const Excuse> all = AllExcuses();
   const auto excuse = std::ranges::find_if(all, [&](const Excuse& one) {
     return (one.promises >> std::to_underlying(promise) & 1U) != 0 && one.covers(*this, subject);
   });
-  if (excuse == all.end()) return false;
+  if (excuse == all.end()) return nullptr;
+  if (const auto number = names_.Find(subject.record)) {
+    sends_[*number].is_excused |= excuse->kind != Excuse::Kind::kReportedRemoval;
+  }
   const uint64_t hash =
       StableHash(fmt::format("{} {} {} {} {} {}", excuse->name, std::to_underlying(promise),
                              subject.broker, subject.record, subject.item, subject.group));
   if (excused_subjects_.insert(hash).second) ++excuse_counts_.at(excuse - all.begin());
-  return true;
+  return &*excuse;
+}
+
+size_t Oracle::CountExcusedMessages() const {
+  return std::ranges::count_if(
+      sends_, [](const Send& send) { return send.is_excused && send.acked_at != kNever; });
 }
 
 bool Oracle::HasDeadLetters() const {

@@ -21,7 +21,7 @@ bool IsInLog(const Cluster& cluster, const std::string& broker_name, int64_t off
 
 void Oracle::CheckDurable(const std::map<MessageQueue, QueueContents>& contents) {
   if (messages_expire_) CheckExpired(contents);
-  const size_t lost_before = lost_;
+  bool has_new_loss = false;
   for (Number i = 0; i < sends_.size(); ++i) {
     Send& send = sends_[i];
     if (send.outcome != Outcome::kOk || send.lost) continue;
@@ -39,7 +39,8 @@ void Oracle::CheckDurable(const std::map<MessageQueue, QueueContents>& contents)
         WasDeleted(place.broker_name, place.topic)) {
       send.first_cut = 0;  // No power cut need have taken it.
     }
-    if (!Excuses(Promise::kKept, SubjectOf(i, place))) {
+    if (known) QueueShowsMinimum(place, queue->second.min);
+    if (!ExcuseLoss(i)) {
       Report("I1", fmt::format("'{}' was acked at {} offset {}, CommitLog offset {}, and is not "
                                "there (the queue holds {} to {}; there is {})",
                                names_[i], ToString(send.queue->first), send.queue_offset,
@@ -50,18 +51,54 @@ void Oracle::CheckDurable(const std::map<MessageQueue, QueueContents>& contents)
                                    : "nothing"));
       continue;
     }
-    send.lost = true;
-    ++lost_;
+    has_new_loss = true;
   }
-  if (lost_ > lost_before) CheckLossIsASuffix();
+  if (has_new_loss) CheckLossIsASuffix();
   PromiseAgain(contents);
 }
 
-size_t Oracle::lost() const {
-  return static_cast<size_t>(std::ranges::count_if(sends_, &Send::missing));
+bool Oracle::ExcuseLoss(Number message) {
+  Send& send = sends_[message];
+  const Excuse* const excuse =
+      UseExcuse(Promise::kKept, SubjectOf(message, send.queue->first, send.queue_offset));
+  send.lost = excuse != nullptr;
+  send.removed = send.lost && excuse->kind != Excuse::Kind::kFault;
+  return send.lost;
 }
 
-// Whether its messages may go in other ways than with their log file.
+size_t Oracle::lost() const {
+  return std::ranges::count_if(sends_,
+                               [](const Send& send) { return send.missing && !send.removed; });
+}
+
+size_t Oracle::lost_within_promise() const {
+  return std::ranges::count_if(
+      sends_, [](const Send& send) { return send.missing && send.lost && !send.removed; });
+}
+
+size_t Oracle::removed() const {
+  return std::ranges::count_if(sends_, &Send::removed);
+}
+
+std::vector<Oracle::Owed> Oracle::UnreadSince(Tick since) const {
+  std::vector<Owed> unread;
+  for (Number i = 0; i < sends_.size(); ++i) {
+    const Send& send = sends_[i];
+    if (!send.will_come || send.last_read >= since) continue;
+    unread.push_back(
+        {.id = MessageId(names_[i]),
+         .topic = send.topic,
+         .send = {send.began.at, send.acked_at},
+         .waits = send.outcome != Outcome::kOk || send.queue->first.topic != send.topic});
+  }
+  return unread;
+}
+
+bool Oracle::IsAcknowledged(std::string_view id) const {
+  const std::optional<Number> number = names_.Find(id);
+  return number.has_value() && sends_[*number].acked_at != kNever;
+}
+
 bool Oracle::HidesMessages(const MessageQueue& queue) const {
   return WasDeleted(queue.broker_name, queue.topic) || WasPurged(queue.broker_name, queue.topic) ||
          HasReserveTime(queue.broker_name, queue.topic);
@@ -79,7 +116,7 @@ void Oracle::CheckExpired(const std::map<MessageQueue, QueueContents>& contents)
     if (held == contents.end() || send.queue_offset >= held->second.min || HidesMessages(place))
       continue;
     Expires(names_[i], place.topic);
-    send.lost = Excuses(Promise::kKept, SubjectOf(i, place));
+    ExcuseLoss(i);
     send.first_cut = 0;
     if (!send.promised || send.damaged) continue;  // Of the latter nobody knows either.
     int64_t& last = last_gone[send.queue->first.broker_name];
@@ -174,7 +211,12 @@ bool Oracle::IsOwed(const std::string& group, Number message) {
   if (!is_stored || groups_[group].IsDoneWith(message)) return false;
   MessageQueue home = send.queue->first;  // A delayed message was acknowledged where it waited.
   if (!send.topic.empty()) home.topic = send.topic;
-  return !IsExcused(Promise::kDelivered, group, message, home);
+  // After a cut or a deletion its offset may mean another message.
+  if (send.home == nullptr || send.home->first.broker_name != home.broker_name ||
+      !IsOfThisLife(send, home)) {
+    return !IsExcused(Promise::kDelivered, group, message, home);
+  }
+  return !IsExcused(Promise::kDelivered, group, message, send.home->first, send.home_offset);
 }
 
 size_t Oracle::MissingOf(const std::string& group) {

@@ -43,7 +43,13 @@ void Oracle::CheckCameOnce(const std::map<MessageQueue, QueueContents>& contents
   std::vector<WaitingMessage> differ;
   std::ranges::set_difference(waited, came, std::back_inserter(differ));
   for (const auto& [id, queue] : differ) {
-    Subject subject = SubjectOf(NumberOf(id), queue);
+    const Number number = NumberOf(id);
+    const Send& send = sends_[number];
+    // Of a message that was sent twice, the known offset may be that of the copy which is left.
+    const bool has_come = send.home != nullptr && send.home->first == queue &&
+                          IsOfThisLife(send, queue) &&
+                          !std::ranges::binary_search(came, WaitingMessage(id, queue));
+    Subject subject = SubjectOf(number, queue, has_come ? send.home_offset : -1);
     subject.is_behind_cut = false;  // The record that waits is there.
     if (Excuses(Promise::kKept, subject)) continue;
     Report("I9", fmt::format("'{}' has waited for {} and did not come", id, ToString(queue)));

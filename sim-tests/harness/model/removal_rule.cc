@@ -133,12 +133,13 @@ void RemovalRule::Answered(const Exchange& call, const wire::RemotingCommand& re
     const auto id = wire::OffsetMessageId::Parse(TakePart(ids, ','));
     if (id.has_value())
       last_acknowledged_[call.broker] = {id->physical_offset.value, call.began.cuts};
-  } else if (call.code() == kPullMessage || call.code() == kLitePullMessage) {
+  } else if (call.code() == kPullMessage || call.code() == kLitePullMessage ||
+             call.code() == kGetMinOffset) {
     oracle_.QueueShowsMinimum(
         {.topic = TextField(call.request, "topic"),
          .broker_name = call.broker_name(),
          .queue_id = static_cast<int32_t>(NumberField(call.request, "queueId"))},
-        NumberField(response, "minOffset"));
+        NumberField(response, call.code() == kGetMinOffset ? "offset" : "minOffset"));
     if (succeeded) CheckRecords(call, response);
   } else if (succeeded && (call.code() == kPopMessage || call.code() == kPopLiteMessage ||
                            call.code() == kQueryMessage || call.code() == kViewMessageById)) {

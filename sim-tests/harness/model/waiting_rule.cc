@@ -184,8 +184,10 @@ void WaitingRule::Shown(const Exchange& call, const wire::StoredMessage& record)
     return copy.first.first == call.broker && copy.first.second != record.physical_offset.value &&
            oracle_.WasCutSince(call.broker_name(), copy.second.shown.cuts);
   });
-  const Copy copy{call.began, record.prepared_transaction_offset.value,
-                  record.properties.contains(store::kPropertyMovedTimes)};
+  const Copy copy{
+      call.began, record.prepared_transaction_offset.value,
+      record.properties.contains(store::kPropertyMovedTimes), record.queue_id,
+      record.properties.contains(wire::kPropertyPopCk) ? -1 : record.queue_offset.value};
   const auto [known, is_new] =
       message->copies.try_emplace({call.broker, record.physical_offset.value}, copy);
   if (known->second.shown.at < call.began.at) known->second = copy;
@@ -216,7 +218,6 @@ void WaitingRule::CheckNotEarly(const Message& message, int broker,
           DoubtFromFaults(was_moved ? std::nullopt : std::optional(broker), send.began.at);
     }
     if (was_moved) subject.broker.clear();
-    subject.store_time_ms = record.store_time.ms;
     if (oracle_.Excuses(Promise::kOnTime, subject)) return;
   }
   Report(message, broker,
@@ -287,8 +288,15 @@ std::vector<WaitingRule::Owed> WaitingRule::Missing(std::span<const std::string>
     const Message& message = entry.second;
     const auto is_recent = [&](const auto& copy) { return copy.second.shown.at >= since; };
     const auto is_broken = [&](const Send& send) {
-      return IsOwed(message, send) &&
-             !oracle_.Excuses(Promise::kKept, SubjectOf(message, send.broker, send.began));
+      if (!IsOwed(message, send)) return false;
+      Subject subject = SubjectOf(message, send.broker, send.began);
+      for (const auto& [place, copy] : message.copies) {
+        if (place.first != send.broker || oracle_.WasCutSince(subject.broker, send.began.cuts))
+          continue;
+        subject.queue_id = copy.queue_id;
+        subject.queue_offset = copy.queue_offset;
+      }
+      return !oracle_.Excuses(Promise::kKept, subject);
     };
     if (std::ranges::count(topics, message.topic) == 0) continue;
     if (std::ranges::any_of(message.copies, is_recent)) continue;

@@ -73,6 +73,8 @@ class WaitingRule final : public Rule {
     Moment shown;        // when the last request for it began
     int64_t origin = 0;  // the offset of the record that has waited; 0: unknown
     bool was_moved = false;
+    int32_t queue_id = -1;
+    int64_t queue_offset = -1;  // -1: a pop has shown it, which may name another queue
   };
   struct Message {
     MessageId id;

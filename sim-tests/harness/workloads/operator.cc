@@ -16,6 +16,8 @@ namespace {
 constexpr milliseconds kOperatorsPause{1000};  // the mean time between two of its steps
 // A minute of lite.topic.expiration, and the intervals of the broker's checks.
 constexpr seconds kAllHasExpired{100};
+// A deletion excuses all earlier messages of its topic, so none comes late in a run.
+constexpr seconds kLastDeletion{12};
 constexpr const char* kNoByteLimits = "sendByteRateLimits=\nstoredByteLimits=\n";
 
 }  // namespace
@@ -81,7 +83,7 @@ void Operator::TakeStep(Context& ctx, client::ClientInstance& client, int broker
   } else if (step / 8 == 1 && topic.is_purged) {
     log("purges");
     (void)client::PurgeTopic(ctx, client, master.address, topic.name);
-  } else if (step / 8 == 2 && topic.is_deleted) {
+  } else if (step / 8 == 2 && topic.is_deleted && cluster_.sim().Now() < Tick{} + kLastDeletion) {
     log("deletes");
     (void)DeleteTopic(ctx, client, master, topic.name);
   } else if (step / 8 == 3 && topic.loses_permissions) {
@@ -98,11 +100,14 @@ void Operator::TakeStep(Context& ctx, client::ClientInstance& client, int broker
 Result<void> Operator::Look(Context& ctx, client::ClientInstance& client, int broker) {
   const Moment began = scene_.oracle.Now();
   RMQ_TRY(const auto committed, FetchCommitted(ctx, client, cluster_.broker_at(broker)));
-  const std::vector<std::string> groups = scene_.plan.GroupNames();
+  RMQ_TRY(scene_.ShowMinimums(ctx, client, broker));
   for (const auto& [place, offset] : committed) {
     const auto& [group, queue] = place;
-    // The offset may be one of the topic as it was before a deletion.
-    if (std::ranges::count(groups, group) > 0 &&
+    // The offset may be one of the topic as it was before a deletion. When a reserve.time ends, the
+    // pending messages of a pop become dead letters before the queue's minimum passes them.
+    const auto planned = std::ranges::find(scene_.plan.groups, group, &GroupPlan::name);
+    if (planned != scene_.plan.groups.end() && planned->has_offsets() &&
+        !(planned->pops() && scene_.oracle.HasReserveTime(queue.broker_name, queue.topic)) &&
         !scene_.oracle.topics().Had(TopicHistory::Kind::kDeletion, queue.broker_name, queue.topic,
                                     began.at)) {
       scene_.oracle.Committed(group, queue, offset);

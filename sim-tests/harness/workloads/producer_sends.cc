@@ -140,7 +140,8 @@ void Producers::SendAndFollowUp(Context& ctx, Clients& clients, const Operation&
                            Recall(ctx, clients, operation, first.recall_handle);
   if (!operation.is_repeated || send(timeout).recall_handle != first.recall_handle) return;
   const TopicPlan& topic = *operation.topic;
-  if (!is_recalled || sim_.Now() > began.at + topic.dedup_window) return;
+  if (!is_recalled || sim_.Now() > began.at + topic.dedup_window || !oracle_.follows_offsets())
+    return;
   // A send creates a deleted topic again, without its attributes.
   if (!scene_.is_calm && oracle_.WasDeleted(first.queue.broker_name, topic.name)) return;
   const Subject recall{.broker = first.queue.broker_name,
@@ -226,12 +227,14 @@ void Producers::SendInTransaction(Context& ctx, Clients& clients, const Operatio
   outcome.known_from = began + 2 * client::ProducerOptions().send_timeout + operation.work / 2;
   waiting_.Decided(id, false);
   const auto work = [&](Context& own, const client::Message&, std::string_view) {
+    oracle_.SendWaits(id);
     scene_.promptness.Acked(id, sim_.Now(), operation.work);
     (void)own.SleepFor(operation.work / 2);
     if (!outcome.is_final) {
       outcome.is_committed = !operation.is_undone;
       outcome.known_from = sim_.Now() + (operation.is_variant ? operation.wait : milliseconds(0));
       waiting_.Decided(id, outcome.is_committed);
+      if (outcome.is_committed) oracle_.WillCome(id);
     }
     (void)own.SleepFor(operation.work / 2);
     return StateOf(id);
@@ -288,7 +291,9 @@ bool Producers::Sent(runtime::Log& log, const Operation& operation, size_t numbe
   const int64_t log_offset = LogOffsetOf(*sent).value;
   const bool is_timed = operation.kind == Kind::kTimed;
   const nanoseconds delay = is_timed ? operation.wait : cluster_.DelayOf(operation.delay_level);
-  if (!is_timed) oracle_.SendOk(id, queue, sent->queue_offset.value, log_offset);
+  is_timed ? oracle_.SendWaits(id)
+           : oracle_.SendOk(id, queue, sent->queue_offset.value, log_offset);
+  if (is_timed && !operation.is_undone) oracle_.WillCome(id);
   if (operation.delay_level > 0)
     cluster_.witness().Waits({id, broker, log_offset, {began, began + delay}});
   scene_.promptness.Acked(id, sim_.Now(), delay);

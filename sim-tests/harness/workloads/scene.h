@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "client/client_options.h"
+#include "client/client_instance.h"
 #include "harness/checkers/promptness.h"
 #include "harness/cluster/fleet.h"
 #include "harness/model/model.h"
@@ -46,6 +46,9 @@ struct Scene {
   // Tells the Oracle of a message before its first send, and which audiences want it. Each of them
   // is owed it once it is acknowledged in its queue, or is found there in the end.
   void Announce(const MessageId& id, const client::Message& message, Tick not_before = {});
+  // Tells the Oracle where the queues with removals begin at `broker`. A pop passes removed
+  // messages without a response that says so.
+  Result<void> ShowMinimums(Context& ctx, client::ClientInstance& client, int broker);
 };
 
 }  // namespace rmq::simtest

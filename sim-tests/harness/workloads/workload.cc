@@ -39,6 +39,17 @@ void Scene::Announce(const MessageId& id, const client::Message& message, Tick n
   }
 }
 
+Result<void> Scene::ShowMinimums(Context& ctx, client::ClientInstance& client, int broker) {
+  const BrokerAt master = cluster.broker_at(broker);
+  for (const TopicPlan& topic : plan.topics) {
+    if (!oracle.WasPurged(master.name, topic.name) && topic.reserve_time.count() == 0) continue;
+    RMQ_TRY(const auto queues, client::FetchTopicStats(ctx, client, master.address, topic.name));
+    for (const auto& [queue, bounds] : queues.offset_table)
+      oracle.QueueShowsMinimum(queue, bounds.min_offset);
+  }
+  return {};
+}
+
 Workload::Workload(Cluster& cluster, Model& model, Plan plan)
     : scene_{.cluster = cluster,
              .oracle = cluster.oracle(),
@@ -273,9 +284,16 @@ void Workload::DrainAndCheck(Context& ctx, nanoseconds at_most, bool adds_clock_
     return adds_clock_doubt ? scene_.cluster.ClockDoubt(std::nullopt, Tick{}) : nanoseconds(0);
   };
   const Tick deadline = ctx.Now() + at_most;
-  while (std::ranges::any_of(audiences, misses) && ctx.Now() < deadline + doubt()) {
-    (void)ctx.SleepFor(seconds(1));
-  }
+  Cluster& cluster = scene_.cluster;
+  WithClient(ctx, sim_, cluster.name_server_list(), "drainer", [&](client::ClientInstance& admin) {
+    while (std::ranges::any_of(audiences, misses) && ctx.Now() < deadline + doubt()) {
+      (void)ctx.SleepFor(seconds(1));
+      for (int broker = 0; broker < cluster.broker_count(); ++broker) {
+        if (cluster.BrokerRuns(cluster.MasterOf(broker)))
+          (void)scene_.ShowMinimums(ctx, admin, broker);
+      }
+    }
+  });
   for (const std::string& audience : audiences) scene_.oracle.CheckDeliveredToAll(audience);
 }
 
