@@ -55,7 +55,7 @@ It exits with COMMAND's code unless that is 0, and with 3 if a limit has ended t
   --json FILE                 writes the results as JSON, with all violations
 )"},
     {"hunt", "Runs many seeds, and lists the failures by their causes.", "[OPTION…]", R"(
-  --world NAME     swarm, or the rig broker, replicas or proxy. The default, all, runs some seeds
+  --world NAME     swarm, tours, or the rig broker, replicas or proxy. The default, all, runs seeds
                    of each rig with each seed of the swarm
   --seeds N        the number of seeds (default 100); with all worlds, those of the swarm
   --minutes M      begins no seed after this time

@@ -30,7 +30,7 @@ struct Line {
   uint64_t seed = 0;
   bool done = false;
   bool red = false;
-  bool idle = false;  // without acked messages, or without faults in its storm
+  bool idle = false;  // without acked messages, or without faults
   uint64_t acked = 0;
   uint64_t excused = 0;
   uint64_t events = 0;
@@ -57,7 +57,7 @@ void RunAndTell(int pipe, const HuntOptions& hunt, uint64_t seed) {
   Line line{.seed = seed,
             .done = true,
             .red = !report.ok(),
-            .idle = IsSwarmSeed(seed) && (report.acked == 0 || !report.storm_had_faults),
+            .idle = IsSwarmSeed(seed) && (report.acked == 0 || report.fault_count == 0),
             .acked = report.acked,
             .excused = report.excused,
             .events = report.run.steps,

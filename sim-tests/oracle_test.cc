@@ -455,7 +455,7 @@ TEST(Promises, APurgedMessageIsRemovedAndNotLost) {
 // SWARM-101.
 TEST(Promises, AStrictSeedExcusesNoPowerCut) {
   History history;
-  history.oracle.ExcuseNothing();
+  history.oracle.SetStrict(true);
   history.Acked("a", 0);
   history.PowerCut();
   history.Holds({});

@@ -204,7 +204,8 @@ int HuntIn(HuntOptions options, Arguments& arguments, Results& results) {
     }
     options.traits.insert(trait);
   }
-  const auto world = arguments.TakeChoice("world", {"all", "swarm", "broker", "replicas", "proxy"});
+  const auto world =
+      arguments.TakeChoice("world", {"all", "swarm", "tours", "broker", "replicas", "proxy"});
   if (world.value_or("swarm") != "swarm" && !(options.can_shrink && options.traits.empty())) {
     arguments.Refuse("world", "must be swarm with --with, and for twins");
   } else if (world.value_or("all") == "all") {

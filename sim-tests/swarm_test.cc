@@ -13,7 +13,7 @@
 #include "harness/checkers/invariants.h"
 #include "harness/faults/added_faults.h"
 #include "harness/faults/log_watch.h"
-#include "harness/swarm.h"
+#include "rigs/worlds.h"
 #include "runtime/gate.h"
 #include "sim/sim_test.h"
 
@@ -21,7 +21,7 @@ namespace rmq::simtest {
 namespace {
 
 SwarmReport ExpectClean(uint64_t seed) {
-  SwarmReport report = RunSwarmSeed({.seed = seed});
+  SwarmReport report = RunSeed({.seed = seed});
   for (const Violation& violation : report.violations) {
     ADD_FAILURE() << "seed " << seed << ": " << CheckerInWords(violation.checker) << ": "
                   << violation.text << "\nreplay: rmq-sim run --seed " << seed;
@@ -33,7 +33,7 @@ TEST(Swarm, TheFirstSeedsAreClean) {
   for (uint64_t seed = 1; seed <= WholeOrPart(20U, 1U); ++seed) {
     const SwarmReport report = ExpectClean(seed);
     EXPECT_GT(report.acked, 0U) << "seed " << seed;
-    EXPECT_TRUE(report.storm_had_faults) << "seed " << seed;
+    EXPECT_GT(report.fault_count, 0) << "seed " << seed;
   }
 }
 
@@ -85,8 +85,7 @@ TEST(Swarm, ASeedIsTheSameRunTwiceAndInBothKillModes) {
   }
 }
 
-uint64_t FirstSeedWith(const std::set<std::string_view>& traits) {
-  uint64_t seed = 1;
+uint64_t FirstSeedWith(const std::set<std::string_view>& traits, uint64_t seed = 1) {
   while (!std::ranges::includes(TraitsOfSeed(seed), traits)) ++seed;
   return seed;
 }
@@ -97,7 +96,28 @@ using Modes = std::vector<std::string_view>;
 TEST(Swarm, NoMistakeOfAnOperatorDestroysAMessageInAnyMode) {
   for (const std::string_view mode :
        WholeOrPart<Modes>({"pair", "dledger", "controller"}, {"pair"})) {
-    EXPECT_GT(ExpectClean(FirstSeedWith({"mistakes", mode})).owed_after_mistakes, 20U) << mode;
+    EXPECT_GT(ExpectClean(FirstSeedWith({"mistakes", mode})).acked, 20U) << mode;
+  }
+}
+
+// SWARM-101, SWARM-102, ORACLE-131.
+TEST(Swarm, AStrictSeedNeedsNoExcuseInAnyMode) {
+  for (const std::string_view mode :
+       WholeOrPart<Modes>({"alone", "pair", "dledger", "controller"}, {"dledger"})) {
+    uint64_t seed = FirstSeedWith({"strict", mode});
+    while (TraitsOfSeed(seed).contains("mistakes"))
+      seed = FirstSeedWith({"strict", mode}, seed + 1);
+    const SwarmReport report = ExpectClean(seed);
+    EXPECT_GT(report.fault_count, 0) << mode;
+    EXPECT_EQ(report.excuses, ExcuseCounts()) << mode;
+  }
+}
+
+// TOUR-1, TOUR-2, TOUR-3, TOUR-4.
+TEST(Tour, GetsTheExactResponseToEachRareRequest) {
+  const uint64_t first = std::ranges::find(kWorlds, "tours", &NamedWorld::name)->first_seed;
+  for (uint64_t tour = 1; tour <= WholeOrPart(12U, 3U); ++tour) {
+    EXPECT_GT(ExpectClean(first + tour).acked, 0U);
   }
 }
 
@@ -105,8 +125,8 @@ TEST(Swarm, NoMistakeOfAnOperatorDestroysAMessageInAnyMode) {
 // ORACLE-129.
 TEST(Swarm, NoTakeoverOfASiteDestroysAMessageInEitherMode) {
   for (const std::string_view mode : WholeOrPart<Modes>({"dledger", "controller"}, {"dledger"})) {
-    const SwarmReport report = ExpectClean(FirstSeedWith({"sites", mode}));
-    EXPECT_GT(report.owed_after_mistakes, 20U) << mode;
+    const SwarmReport report = ExpectClean(FirstSeedWith({"mistakes", "sites", mode}));
+    EXPECT_GT(report.acked, 20U) << mode;
     EXPECT_THAT(report.Summary(), testing::HasSubstr("[take over a ")) << mode;
   }
 }

@@ -13,7 +13,7 @@ rmq_library(NAME harness
     checkers/message_names.cc checkers/oracle.cc checkers/oracle_excuses.cc checkers/oracle_quiet.cc
     checkers/oracle_waiting.cc checkers/parsed_filter.cc checkers/promptness.cc checkers/queue_reader.cc
     checkers/replica_comparison.cc checkers/replication_port.cc checkers/same_message.cc
-    checkers/site_witness.cc
+    checkers/service_probe.cc checkers/site_witness.cc
     model/dedup_windows.cc model/known_records.cc model/lease_rule.cc
     model/lock_rule.cc model/metadata_rule.cc model/model.cc model/offset_rule.cc
     model/proxied_acks.cc model/read_rule.cc model/registers.cc model/removal_rule.cc model/send_rule.cc
@@ -27,8 +27,8 @@ rmq_library(NAME harness
     cluster/users.cc
     faults/added_faults.cc faults/deployment.cc faults/disk_damage.cc faults/failover_drill.cc
     faults/fault_plan.cc faults/file_faults.cc faults/group_faults.cc faults/growth_faults.cc
-    faults/log_watch.cc faults/mark_watch.cc faults/site_faults.cc
-    mistakes/ledger.cc mistakes/mistakes.cc mistakes/recovery_check.cc mistakes/runbook.cc
+    faults/log_watch.cc faults/mark_watch.cc faults/site_faults.cc faults/strict_faults.cc
+    mistakes/mistakes.cc mistakes/recovery_check.cc mistakes/runbook.cc
     mistakes/site_operator.cc
   UNIT
     workloads/admin_access.cc workloads/admin_changes.cc workloads/admin_monitoring.cc

@@ -10,7 +10,10 @@
 #include "harness/cluster/sites.h"
 #include "harness/faults/deployment.h"
 #include "harness/faults/failover_drill.h"
+#include "harness/mistakes/mistakes.h"
 #include "harness/retry.h"
+#include "harness/seeded_buggifier.h"
+#include "harness/workloads/request_scripts.h"
 
 namespace rmq::simtest {
 namespace {
@@ -68,6 +71,9 @@ void Phases::SetUp(Context& ctx) {
 void Phases::Storm(Context& ctx, FaultPlan& faults) {
   cluster_.StartAll();
   if (workload_.plan().is_set_up) SetUp(ctx);
+  sim::Simulation& sim = cluster_.sim();
+  std::optional<SeededBuggifier> sites;
+  if (buggifies_) sites.emplace(sim.draws()).AllowFailures(sim.network().options().has_faults());
   workload_.StartConsumers();
   workload_.StartProducers();
   if (!only_clients_) {
@@ -190,7 +196,6 @@ void Phases::Calm(Context& ctx) {
 
 void Phases::End(Context& ctx, Outage outage) {
   workload_.StopConsumers(ctx, kStopTime);
-  if constexpr (kBuildHasProxies) workload_.CheckProxy(ctx);
   workload_.StopProxies(ctx);
   Oracle::CommittedOffsets before = inspector_.Committed(ctx);
   const auto at_slaves = inspector_.CommittedAtSlaves(ctx);
@@ -233,6 +238,37 @@ void Phases::End(Context& ctx, Outage outage) {
   CheckReplicationPorts(ctx, cluster_);
   cluster_.StopBrokers();
   auditor_.CheckNameServersAreEmpty(ctx, kQuiet);
+  cluster_.StopAll(ctx, kStopTime);
+}
+
+// The other clients check offsets and rights, which a mistake may take back.
+void Phases::Mistakes(Context& ctx, runtime::Gate& watching, const LogAuditor& auditor) {
+  operator_.Kill();
+  stranger_.Kill();
+  if (intruder_.has_value()) intruder_->Kill();
+  cluster_.HealAndWait(ctx, kConverge);
+  watching.Close(ctx);
+  const SeededBuggifier sites(cluster_.sim().draws());
+  RunMistakes(ctx, workload_, auditor);
+}
+
+void Phases::Tour(Context& ctx) {
+  cluster_.StartAll();
+  SetUp(ctx);
+  cluster_.PollGroupsRarely(true);
+  workload_.StartConsumers();
+  workload_.StartProducers();
+  Administration& views = administration_.emplace(workload_.scene());
+  views.OnlyCompareViews();
+  Context busy = ctx.WithTimeout(kHealedWork);
+  views.Run(busy);
+  workload_.Heal();
+  workload_.StopProducers(ctx, kStopTime);
+  views.Finish(ctx);
+  workload_.StopConsumers(ctx, kStopTime);
+  RunRequestScripts(ctx, workload_.scene());
+  if constexpr (kBuildHasProxies) workload_.CheckProxy(ctx);
+  workload_.StopProxies(ctx);
   cluster_.StopAll(ctx, kStopTime);
 }
 

@@ -7,6 +7,7 @@
 #include "harness/checkers/auditor.h"
 #include "harness/checkers/finder.h"
 #include "harness/checkers/inspector.h"
+#include "harness/checkers/log_auditor.h"
 #include "harness/cluster/cluster.h"
 #include "harness/cluster/filter_fleet.h"
 #include "harness/faults/fault_plan.h"
@@ -16,6 +17,7 @@
 #include "harness/workloads/operator.h"
 #include "harness/workloads/stranger.h"
 #include "harness/workloads/workload.h"
+#include "runtime/gate.h"
 
 namespace rmq::simtest {
 
@@ -37,6 +39,8 @@ class Phases {
   // Storm has Filter Servers with these keys, or requests and replies.
   void AddFilterServers(KeyValues keys) { filters_.emplace(cluster_, oracle_, std::move(keys)); }
   void AddCaller() { caller_.emplace(cluster_, oracle_); }
+  // They fire in Storm, after the set-up, and in Mistakes.
+  void AddBuggifySites() { buggifies_ = true; }
   void AddAdministration() { administration_.emplace(workload_.scene()); }
 
   // Everybody works, while faults come.
@@ -50,6 +54,11 @@ class Phases {
   void Calm(Context& ctx);
   // Consumers stop, brokers end, start, are looked at once more, and stop.
   void End(Context& ctx, Outage outage);
+  // In place of Heal and all that follows: an operator makes mistakes while the clients go on.
+  // `watching` is the gate of Cluster::WatchGroups, which ends here.
+  void Mistakes(Context& ctx, runtime::Gate& watching, const LogAuditor& auditor);
+  // In place of all other phases: clients try rare requests in a cluster without faults.
+  void Tour(Context& ctx);
   // After End: a file of the first broker is damaged. It starts, and serves all that is left.
   void Accident(Context& ctx);
 
@@ -72,6 +81,7 @@ class Phases {
   std::optional<Administration> administration_;
   bool checks_timestamps_ = true;
   bool only_clients_ = false;
+  bool buggifies_ = false;
 };
 
 }  // namespace rmq::simtest

@@ -14,7 +14,6 @@
 #include "harness/cluster/simulated_tls.h"
 #include "harness/faults/fault_plan.h"
 #include "harness/growth.h"
-#include "harness/mistakes/mistakes.h"
 #include "harness/occasions.h"
 #include "harness/phases.h"
 #include "harness/workloads/workload.h"
@@ -22,11 +21,6 @@
 
 namespace rmq::simtest {
 namespace {
-
-// The network's own odds are drawn per connection; half of the worlds have a calm one.
-bool NetworkIsStormy(uint64_t seed) {
-  return MixBits(seed ^ 0x6e6574) % 2 == 1;
-}
 
 // SWARM-47. It is no draw, because a draw would enter the hashes of the other seeds.
 bool HasTls(uint64_t seed) {
@@ -36,6 +30,16 @@ bool HasTls(uint64_t seed) {
 // SWARM-80. It is no draw, for the same reason.
 bool Grows(uint64_t seed) {
   return seed % 16 == 9;
+}
+
+// What a seed's number decides, and no draw.
+enum class Variety : uint8_t { kAnyFaults, kStrict, kGrowth, kTour };
+
+// SWARM-101. The clocks of a paired run are wrong, so it is never strict.
+Variety VarietyOf(uint64_t seed, Twin twin = Twin::kNone) {
+  if (twin != Twin::kNone) return Variety::kAnyFaults;
+  if (Grows(seed)) return Variety::kGrowth;
+  return MixBits(seed ^ 0x737472) % 2 == 0 ? Variety::kStrict : Variety::kAnyFaults;
 }
 
 // TWIN-3.
@@ -51,7 +55,8 @@ runtime::LogLevel LevelOfSink(const SwarmOptions& options) {
   return std::min(options.log_level, runtime::LogLevel::kWarn);
 }
 
-sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& auditor) {
+sim::SimulationOptions WorldOptions(const SwarmOptions& options, Variety variety,
+                                    LogAuditor& auditor) {
   sim::SimulationOptions world;
   world.seed = options.seed;
   // A hundred times what a run needs: whoever needs more never ends.
@@ -60,12 +65,9 @@ sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& aud
   world.kill_mode = options.kill_mode;
   world.policy = options.policy;
   world.log_sink = &auditor;
-  // The auditor needs the lines about expired files and deleted topics. A record may decide
-  // otherwise than its seed.
-  const std::set<std::string_view> traits = TraitsOfSeed(options.seed);
+  // The auditor needs the lines about expired files. A record may decide otherwise than its seed.
   const bool needs_info = options.replay != nullptr || options.suffix_key != nullptr ||
-                          traits.contains("retention") || traits.contains("mistakes") ||
-                          traits.contains("sites");
+                          TraitsOfSeed(options.seed).contains("retention");
   world.log_level = std::min(LevelOfSink(options),
                              needs_info ? runtime::LogLevel::kInfo : runtime::LogLevel::kWarn);
   world.trace_sink = options.trace_sink;
@@ -73,7 +75,9 @@ sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& aud
   world.replay = options.replay;
   world.replay_mode = options.replay_mode;
   world.suffix_key = options.suffix_key;
-  if (NetworkIsStormy(options.seed)) world.network = sim::NetworkOptions::Stormy();
+  if (variety == Variety::kStrict || variety == Variety::kTour) return world;
+  // The network's own odds are drawn per connection.
+  if (MixBits(options.seed ^ 0x6e6574) % 2 == 1) world.network = sim::NetworkOptions::Stormy();
   if (options.twin != Twin::kNone) CountNoBytes(world.network);
   world.clocks_kept_right = options.twin == Twin::kWithRightClocks;
   world.faulty_clocks = MixBits(options.seed ^ 0x636c6b) % 2 == 1;
@@ -84,28 +88,36 @@ bool DrawRetention(sim::Draws& draws) {
   return draws.Draw("phase: messages expire", sim::kNoObject, 4) == 1;
 }
 
-// SWARM-90.
-bool DrawMistakes(sim::Draws& draws) {
-  return draws.Draw("phase: mistakes", sim::kNoObject, 3) == 1;
+// SWARM-90, SWARM-100. REQUIRES: the seed is strict.
+bool DrawMistakes(sim::Draws& draws, const ClusterOptions& servers) {
+  return draws.Draw("phase: mistakes", sim::kNoObject, 2) == 1 ||
+         std::ranges::any_of(servers.shapes, &GroupShape::has_sites);
 }
 
-void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
-               SwarmReport& report, Twin twin) {
-  sim::Draws& draws = sim.draws();
-  const bool expires = DrawRetention(draws);
+ClusterOptions DrawServers(sim::Draws& draws, Twin twin) {
   ClusterOptions servers = DrawCluster(draws);
-  // A transaction that is given up expires like any message.
-  servers.broker_keys.emplace_back(
-      "transactionCheckMax",
-      fmt::to_string(expires ? 1000 : Pick(draws, "knob: checks", {15, 2, 3})));
-  // SWARM-20.
-  const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
   if (twin == Twin::kNone) servers.shapes = DrawShapes(draws);
   DrawSites(draws, servers);
   if (std::ranges::any_of(servers.shapes, &GroupShape::has_controllers)) {
     servers.controllers = draws.Chance("cluster: one controller", sim::kNoObject, 1, 4) ? 1 : 3;
   }
   if (twin == Twin::kNone) DrawAccess(draws, servers);
+  return servers;
+}
+
+void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor, Twin twin) {
+  sim::Draws& draws = sim.draws();
+  const bool is_strict = oracle.is_strict();
+  const bool expires = DrawRetention(draws) && !is_strict;
+  ClusterOptions servers = DrawServers(draws, twin);
+  const bool has_mistakes = is_strict && DrawMistakes(draws, servers);
+  // A transaction that is given up expires like any message, and no recovery brings it back.
+  servers.broker_keys.emplace_back(
+      "transactionCheckMax",
+      fmt::to_string(expires || has_mistakes ? 1000 : Pick(draws, "knob: checks", {15, 2, 3})));
+  // SWARM-20.
+  const uint64_t age =
+      twin == Twin::kNone && !has_mistakes ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
   const auto is_single = [&](size_t broker) {
     return broker >= servers.shapes.size() || servers.shapes[broker].size == 1;
   };
@@ -114,9 +126,11 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   }
   const bool is_old = age > 0 && age <= 6 && is_single(0);
   // SWARM-60. A timer that waits keeps retention from all later files.
-  Plan plan = DrawPlan(
-      draws,
-      {.may_use_clocks = twin == Twin::kNone, .may_wait_long = !expires, .has_old_store = is_old});
+  Plan plan = DrawPlan(draws, {.may_use_clocks = twin == Twin::kNone,
+                               .may_wait_long = !expires && !has_mistakes,
+                               .has_old_store = is_old,
+                               .is_strict = is_strict,
+                               .has_mistakes = has_mistakes});
   if (is_old) plan.producers.checks_types = false;
   std::ranges::move(plan.BrokerKeys(), std::back_inserter(servers.broker_keys));
   servers.large_files = age == 6 && is_single(1);
@@ -133,7 +147,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   Model model(cluster);
   Workload workload(cluster, model, std::move(plan));
   const seconds storm(Pick(draws, "storm: length", {20, 40, 10}));
-  FaultPlan faults(cluster, workload, storm);
+  FaultPlan faults(cluster, workload, has_mistakes ? storm / 4 : storm);
   Phases phases(workload);
   if (is_old) {
     WriteOldStore(workload.scene(),
@@ -143,49 +157,69 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     phases.IgnoreTimestamps();
     faults.AimAtNoMarks();
   } else {
+    phases.AddBuggifySites();  // The two runs of a pair would visit different ones.
+  }
+  if (twin == Twin::kNone && !is_strict) {
     cluster.RotFiles();
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
     phases.AddAdministration();
   }
-  if (std::ranges::any_of(workload.plan().groups, &GroupPlan::uses_sql) &&
+  if (std::ranges::any_of(workload.plan().groups, &GroupPlan::uses_sql) && !has_mistakes &&
       draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {
     const int cache = Pick(draws, "knob: filter cache", {1 << 24, 20'000});
     phases.AddFilterServers({{"filterServerCacheSize", fmt::to_string(cache)}});
   }
-  if (draws.Draw("workload: requests", sim::kNoObject, 4) == 1) phases.AddCaller();
+  if (draws.Draw("workload: requests", sim::kNoObject, 4) == 1 && !has_mistakes) phases.AddCaller();
   const Outage outage = Pick(draws, "phase: outage",
                              {Outage::kNone, Outage::kNone, Outage::kShort, Outage::kForgotten});
   // Where connections are torn at any moment nobody can say how long a message may take.
-  const bool calm =
-      !NetworkIsStormy(sim.seed()) && draws.Draw("phase: calm", sim::kNoObject, 2) == 1;
+  const bool is_stormy = sim.network().options().has_faults();
+  const bool calm = !is_stormy && draws.Draw("phase: calm", sim::kNoObject, is_strict ? 4 : 2) == 1;
 
   runtime::Gate watching;
   if (cluster.has_replicas()) {
     ctx.executor().Spawn(watching, "watch", [&](Context& own) { cluster.WatchGroups(own); });
   }
   phases.Storm(ctx, faults);
-  report.storm_had_faults = faults.count() > 0;
+  if (has_mistakes && oracle.is_strict()) {
+    phases.Mistakes(ctx, watching, auditor);
+    return auditor.Watch(nullptr);
+  }
   phases.Heal(ctx);
   phases.Verify(ctx);
   if (calm) phases.Calm(ctx);
   phases.End(ctx, outage);
-  const bool may_go_on =
-      twin == Twin::kNone && !cluster.options().large_files && cluster.disks_are_whole();
-  const bool has_mistakes = may_go_on && (cluster.has_sites() || DrawMistakes(draws));
-  if (may_go_on && !has_mistakes && !cluster.has_replicas() &&
-      draws.Chance("phase: accident", sim::kNoObject, 7, 8)) {
+  if (twin == Twin::kNone && !is_strict && !cluster.options().large_files &&
+      cluster.disks_are_whole() && !cluster.has_replicas()) {
     phases.Accident(ctx);
   }
   workload.KillClients();
   watching.Close(ctx);
-  report.acked = model.rule<WaitingRule>().CountAcked();
-  if (has_mistakes) report.owed_after_mistakes = RunMistakes(ctx, cluster, auditor);
+  auditor.Watch(nullptr);
+}
+
+// TOUR-1.
+void TakeTour(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor) {
+  ClusterOptions servers = DrawServers(sim.draws(), Twin::kNone);
+  Plan plan = DrawPlan(sim.draws(), {.may_wait_long = false, .is_tour = true});
+  std::ranges::move(plan.BrokerKeys(), std::back_inserter(servers.broker_keys));
+  servers.broker_keys.emplace_back("mappedFileSizeCommitLog", "1048576");
+  for (KeyValues* keys : {&servers.broker_keys, &servers.name_server_keys}) {
+    keys->emplace_back("metricsExporterType", "PROM");
+  }
+  Cluster cluster(sim, oracle, std::move(servers));
+  auditor.Watch(&cluster);
+  Model model(cluster);
+  Workload workload(cluster, model, std::move(plan));
+  runtime::Gate watching;
+  ctx.executor().Spawn(watching, "watch", [&](Context& own) { cluster.WatchGroups(own); });
+  Phases(workload).Tour(ctx);
+  watching.Close(ctx);
   auditor.Watch(nullptr);
 }
 
 // SWARM-80.
-void RunGrowth(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
-               SwarmReport& report) {
+void RunGrowth(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor) {
   Plan plan = DrawPlan(sim.draws(), {.may_wait_long = false, .grows = true});
   ClusterOptions servers = DrawGrowingCluster(sim.draws(), DrawCluster(sim.draws()));
   std::ranges::move(plan.BrokerKeys(), std::back_inserter(servers.broker_keys));
@@ -193,19 +227,17 @@ void RunGrowth(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   auditor.Watch(&cluster);
   Model model(cluster);
   Workload workload(cluster, model, std::move(plan));
-  report.storm_had_faults = Growth(cluster, workload).Run(ctx) > 0;
-  report.acked = model.rule<WaitingRule>().CountAcked();
+  Growth(cluster, workload).Run(ctx);
   auditor.Watch(nullptr);
 }
 
-}  // namespace
-
-SwarmReport RunSwarmSeed(const SwarmOptions& options) {
+SwarmReport RunVariety(const SwarmOptions& options, Variety variety) {
   SwarmReport report;
   report.seed = options.seed;
   Oracle oracle;
   LogAuditor auditor(oracle, options.log_sink, LevelOfSink(options));
-  sim::Simulation sim(WorldOptions(options, auditor));
+  oracle.SetStrict(variety == Variety::kStrict);
+  sim::Simulation sim(WorldOptions(options, variety, auditor));
   if (options.watch) {
     sim.hash().Watch([&](const sim::TraceEvent& event) { options.watch(sim.Now(), event); });
   }
@@ -217,17 +249,15 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
     if (options.ends_with && options.ends_with(violation)) sim.EndRun();
   });
   report.run = sim.Run([&](Context& ctx, sim::Simulation& world) {
-    if (Grows(options.seed) && options.twin == Twin::kNone) {
-      RunGrowth(ctx, world, oracle, auditor, report);
-    } else {
-      RunPhases(ctx, world, oracle, auditor, report, options.twin);
-    }
+    if (variety == Variety::kGrowth) return RunGrowth(ctx, world, oracle, auditor);
+    if (variety == Variety::kTour) return TakeTour(ctx, world, oracle, auditor);
+    RunPhases(ctx, world, oracle, auditor, options.twin);
   });
   if (report.run.outcome != sim::RunOutcome::kFinished) oracle.Report("I15", report.run.text);
   report.clocks_were_good = sim.clocks_are_good();
   report.violations = oracle.violations();
   report.sent = oracle.sent();
-  report.acked += oracle.acked();  // It does not follow timers and transactions.
+  report.acked = oracle.acked();
   report.delivered = oracle.delivered();
   report.lost = oracle.lost();
   report.lost_within_promise = oracle.lost_within_promise();
@@ -237,6 +267,16 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   for (const auto& [kind, count] : report.faults) report.fault_count += count;
   report.excuses = oracle.excuse_counts();
   return report;
+}
+
+}  // namespace
+
+SwarmReport RunSwarmSeed(const SwarmOptions& options) {
+  return RunVariety(options, VarietyOf(options.seed, options.twin));
+}
+
+SwarmReport RunTour(const SwarmOptions& options) {
+  return RunVariety(options, Variety::kTour);
 }
 
 std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
@@ -257,10 +297,13 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   if (servers.closed) traits.insert("closed");
   if (servers.open_broker.has_value()) traits.insert("mixed");
   if (HasTls(seed)) traits.insert("tls");
-  const Plan plan = DrawPlan(draws, {});
+  const bool is_strict = VarietyOf(seed) == Variety::kStrict;
+  const bool has_mistakes = is_strict && DrawMistakes(draws, servers);
+  const Plan plan = DrawPlan(draws, {.is_strict = is_strict, .has_mistakes = has_mistakes});
   if (plan.has_proxies) traits.insert("grpc");
-  if (DrawRetention(draws)) traits.insert("retention");
-  if (!traits.contains("sites") && DrawMistakes(draws)) traits.insert("mistakes");
+  if (is_strict) traits.insert("strict");
+  if (has_mistakes) traits.insert("mistakes");
+  if (!is_strict && DrawRetention(draws)) traits.insert("retention");
   if (std::ranges::any_of(plan.topics, [](const TopicPlan& topic) {
         return topic.is_purged || topic.is_deleted;
       })) {

@@ -45,7 +45,6 @@ struct SwarmReport {
   std::vector<Violation> violations;
   std::map<std::string, int> faults;  // by kind, those that were carried out in any phase
   int fault_count = 0;
-  bool storm_had_faults = false;
   bool clocks_were_good = true;
   size_t sent = 0;
   size_t acked = 0;
@@ -69,16 +68,19 @@ struct SwarmReport {
 void PutViolations(const std::vector<Violation>& violations, Results& results);
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
+// The same cluster and clients without faults, and with the requests of spec/sim/tours.md.
+SwarmReport RunTour(const SwarmOptions& options);
+
 // What is run: RunSwarmSeed, a served run, or a smaller world in tests.
 using World = std::function<SwarmReport(const SwarmOptions&)>;
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group, controller mode;
 // and whether it has network executors, access control, an open broker beside a closed one, TLS,
-// proxies, retention, purges or deletions of its topics, lite topics, a second site, and an
-// operator's mistakes. "growth" comes alone.
-inline constexpr std::array<std::string_view, 15> kSeedTraits = {
-    "alone",     "pair",    "dledger",    "threads", "closed", "mixed",    "tls",  "grpc",
-    "retention", "changes", "controller", "growth",  "lite",   "mistakes", "sites"};
+// proxies, retention, purges or deletions of its topics, lite topics, a second site, an operator's
+// mistakes or takeovers, and whether it is strict. "growth" comes alone.
+inline constexpr std::array<std::string_view, 16> kSeedTraits = {
+    "alone",     "pair",    "dledger",    "threads", "closed", "mixed",    "tls",   "grpc",
+    "retention", "changes", "controller", "growth",  "lite",   "mistakes", "sites", "strict"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

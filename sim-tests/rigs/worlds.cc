@@ -41,7 +41,6 @@ SwarmReport RunRig(rigs::Rig rig, const SwarmOptions& options) {
   report.acked = tally.acknowledged_count;
   report.delivered = tally.delivered_count;
   report.fault_count = std::ranges::fold_left(tally.faults | std::views::values, 0, std::plus());
-  report.storm_had_faults = report.fault_count > 0;
   report.faults = std::move(tally.faults);
   return report;
 }
@@ -72,7 +71,7 @@ SwarmReport RunSeed(const SwarmOptions& options) {
   if (world == "broker") return RunRig(rigs::RunBrokerRig, options);
   if (world == "replicas") return RunRig(rigs::RunReplicaGroupRig, options);
   if (world == "proxy") return RunRig(rigs::RunProxyRig, options);
-  return RunSwarmSeed(options);
+  return world == "tours" ? RunTour(options) : RunSwarmSeed(options);
 }
 
 }  // namespace rmq::simtest

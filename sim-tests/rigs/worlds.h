@@ -1,5 +1,5 @@
-// The worlds of rmq-sim: the swarm and the three rigs. A seed's number says which world it runs in,
-// so a seed or a script alone repeats any run (RIG-1).
+// The worlds of rmq-sim: the swarm, its tours and the three rigs. A seed's number says which world
+// it runs in, so a seed or a script alone repeats any run (RIG-1).
 #pragma once
 
 #include <array>
@@ -21,6 +21,7 @@ struct NamedWorld {
 inline constexpr auto kWorlds = std::to_array<NamedWorld>({{"broker", kSeedsOfAWorld, 30},
                                                            {"replicas", 2 * kSeedsOfAWorld, 6},
                                                            {"proxy", 3 * kSeedsOfAWorld, 10},
+                                                           {"tours", 4 * kSeedsOfAWorld, 1},
                                                            {"swarm", 0, 1}});
 
 const NamedWorld& WorldOfSeed(uint64_t seed);

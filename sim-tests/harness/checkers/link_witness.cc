@@ -27,7 +27,7 @@ int64_t NumberIn(std::string_view header, std::string_view key) {
 void LinkWitness::BytesWritten(Tick at, std::string_view process, std::string_view to_machine,
                                uint64_t pipe, Slice bytes) {
   TraceRelay::BytesWritten(at, process, to_machine, pipe, bytes);
-  if (cluster_.is_in_mistakes()) return;
+  if (!cluster_.oracle().follows_offsets()) return;
   if (!process.starts_with("broker-") || !to_machine.starts_with("broker-")) return;
   const auto [entry, is_new] = pipes_.try_emplace(pipe);
   Pipe& own = entry->second;

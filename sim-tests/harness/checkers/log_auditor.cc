@@ -8,7 +8,6 @@
 
 #include "base/text.h"
 #include "harness/cluster/users.h"
-#include "harness/mistakes/ledger.h"
 #include "harness/trace_relay.h"
 #include "runtime/log_event.h"
 #include "sim/machine.h"
@@ -191,7 +190,7 @@ void LogAuditor::NoteEvent(int node, std::string_view line) {
     cluster_->ExpectEndOfBroker(node);
   }
   if (IsEvent(line, "ha.elected-after-loss")) cluster_->NoteElectionAfterLoss(broker);
-  if (IsEvent(line, "ha.acknowledged-records-cut") || IsEvent(line, "broker.topic-deleted")) {
+  if (IsEvent(line, "ha.acknowledged-records-cut")) {
     loss_reported_at_[broker] = cluster_->sim().Now();
   }
   // ORACLE-26. The line begins with the path of a file that is still on the disk.
@@ -249,8 +248,8 @@ bool LogAuditor::DropHasCause(int node, std::string_view line) const {
   }
   // The line that sums up suppressed ones follows a hundred that were judged, and has no topic.
   if (line.ends_with(kEndOfSumOfDrops)) return true;
-  // The Ledger checks its own messages (ORACLE-118).
-  if (topic == kLedgerName) return WasGiven(kMistake | kTakeover, *cluster_, node);
+  // ORACLE-118 demands each message all the same.
+  if (WasGiven(kMistake | kTakeover, *cluster_, node)) return true;
   if (reason == "unreadable") return WasGiven(kLostMessages, *cluster_, node);
   // A transaction that is given up because its topic is gone counts as rolled back.
   if (reason == "commit_after_rollback") return oracle_.WasDeleted(broker, topic);

@@ -28,8 +28,7 @@ class LogAuditor final : public sim::LogSink, public MarkWatcher {
 
   // Null: nothing is judged.
   void Watch(Cluster* cluster) { cluster_ = cluster; }
-  // Whether a member of `broker` has logged a cut of acknowledged records, or the deletion of a
-  // topic. It hears of the latter only if the run logs at the level kInfo.
+  // Whether a member of `broker` has logged a cut of acknowledged records.
   [[nodiscard]] bool HasReportedLoss(int broker, Tick since) const;
 
   void Write(Tick at, std::string_view process, runtime::LogLevel level, std::string_view area,

@@ -59,7 +59,6 @@ void Oracle::SendOk(const MessageId& id, const MessageQueue& queue, int64_t queu
   send.commit_log_offset = commit_log_offset;
   send.acked_at = Now().at;
   send.will_come = true;
-  ++acked_;
   Observe(number, queue, queue_offset, "acked");
   send.promised =
       keeps_acked_.contains(queue.broker_name) || !WasCutSince(queue.broker_name, send.began.cuts);

@@ -47,8 +47,8 @@ class Oracle {
   bool Excuses(Promise promise, const Subject& subject) {
     return UseExcuse(promise, subject) != nullptr;
   }
-  // SWARM-101: the table is not asked.
-  void ExcuseNothing() { is_strict_ = true; }
+  // SWARM-101. While the Oracle is strict, nothing is excused.
+  void SetStrict(bool is_strict) { is_strict_ = is_strict; }
   [[nodiscard]] bool is_strict() const { return is_strict_; }
   // How many acknowledged messages have needed an excuse other than a reported removal.
   [[nodiscard]] size_t CountExcusedMessages() const;
@@ -263,7 +263,9 @@ class Oracle {
     return {sends_[*number].began.at, sends_[*number].topic};
   }
   size_t sent() const { return sends_.size(); }
-  size_t acked() const { return acked_; }
+  size_t acked() const {
+    return std::ranges::count_if(sends_, [](const Send& send) { return send.acked_at != kNever; });
+  }
   size_t delivered() const { return delivered_; }
   // Acked messages that were not in their places when last looked for, with or without an excuse.
   // Those that a user has asked to remove are counted apart.
@@ -423,7 +425,6 @@ class Oracle {
   std::multimap<std::string, std::pair<int64_t, int64_t>> damage_;  // of logs, by broker
   std::vector<Violation> violations_;
   std::function<void(const Violation&)> watcher_;
-  size_t acked_ = 0;
   size_t delivered_ = 0;
   std::map<std::string, int> faults_;  // by kind
 };

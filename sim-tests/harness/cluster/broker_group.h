@@ -89,6 +89,8 @@ class BrokerGroup {
   bool members_change() const { return members_change_; }
   // The master of the highest term that a poll has shown.
   int master() const { return master_; }
+  // After the end of Watch.
+  void NoteMaster(int member) { master_ = member; }
   // The dLegerPeers of the configuration files.
   std::string FirstPeers() const;
   const GroupShape& shape() const { return shape_; }

@@ -137,12 +137,6 @@ class Cluster {
   [[nodiscard]] bool HadElectionAfterLoss(int broker) const {
     return elected_after_loss_.contains(broker);
   }
-  // SWARM-90. From now on no file rots, and neither the Model nor the LinkWitness judges.
-  void BeginMistakes() {
-    is_in_mistakes_ = true;
-    rots_files_ = false;
-  }
-  [[nodiscard]] bool is_in_mistakes() const { return is_in_mistakes_; }
   // An operator has done something to this broker that the manual warns of.
   void NoteMistake(int broker) { mistaken_.insert(broker); }
   [[nodiscard]] bool HadMistake(int broker) const { return mistaken_.contains(broker); }
@@ -374,7 +368,6 @@ class Cluster {
   // Broker, offset and id of each record that retention has taken from a member.
   std::set<std::tuple<int, int64_t, MessageId>> expired_records_;
   bool rots_files_ = false;
-  bool is_in_mistakes_ = false;
   bool has_corrupt_byte_ = false;
   bool stops_all_ = false;
   bool disks_are_whole_ = true;

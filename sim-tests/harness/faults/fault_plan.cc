@@ -161,11 +161,14 @@ void FaultPlan::Run(Context& ctx) {
                     cluster_.has_replicas() ? AddedFault::kMostTargets : cluster_.broker_count(),
                     std::bind_front(&FaultPlan::CarryOutAdded, this));
   runtime::TaskGroup faults(storm);
-  for (const Event& event : events_) {
-    faults.Spawn("fault", [this, event](Context& own) { CarryOut(own, event); });
+  const bool is_strict = cluster_.oracle().is_strict();
+  for (size_t i = 0; i < events_.size() && !is_strict; ++i) {
+    faults.Spawn("fault", [this, i](Context& own) { CarryOut(own, events_[i]); });
   }
   faults.Spawn("settings", [this](Context& own) { ChangeSettings(own, cluster_); });
-  if (cluster_.has_sites()) {
+  if (is_strict) {
+    StrikeInTurn(ctx, end + storm_);
+  } else if (cluster_.has_sites()) {
     faults.Spawn("sites", [this](Context& own) {
       const sim::Machine& far = *MachinesAt(cluster_, kSecondSite).back();
       DisturbSites(own, cluster_, [&](const char* name) { Count(name, far, nanoseconds(0)); });
@@ -190,6 +193,7 @@ void FaultPlan::CarryOutAdded(Context& ctx, const AddedFault& fault) {
   const std::vector<int> members = cluster_.NodesOf(fault.broker % 2);
   if (fault.broker / 2 >= std::ssize(members)) return;
   const int node = members[fault.broker / 2];
+  cluster_.oracle().SetStrict(false);  // This fault may overlap another, or lose messages.
   if (fault.kind != AddedFault::Kind::kLoseDisk) {
     return CarryOut(ctx, {.kind = kAsPlanned.at(static_cast<size_t>(fault.kind)),
                           .target = fault.broker,
@@ -320,6 +324,7 @@ void FaultPlan::Interrupt(Context& ctx, Event event, const sim::Machine& machine
 
 void FaultPlan::Strike(Context& ctx, Event event) {
   if (!ctx.Check().has_value()) return;
+  if (cluster_.oracle().is_strict()) MakeHarmless(event);
   // What nobody can undo ends with the storm by itself.
   const nanoseconds lasts = event.lasts = std::min(event.lasts, ctx.deadline() - ctx.Now());
   const int name_server = event.target % cluster_.name_server_count();
@@ -436,7 +441,7 @@ void FaultPlan::StrikeDisk(Context& ctx, const Event& event) {
     if (!cluster_.BrokerRuns(node)) return;
     disk.CrashBefore(nth_operation);
     if (!Last(ctx, "hang disk", machine, event.lasts)) return;
-    EndHang(node, /*by_power_cut=*/event.target / 2 % 2 == 0);
+    EndHang(node, /*by_power_cut=*/event.target / 2 % 2 == 0 && MayCutPower(node));
   } else {
     Count(BreakDisk(event, nth_operation), machine, event.lasts);
     if (!ctx.SleepFor(event.lasts / 2).has_value()) return;
@@ -544,6 +549,8 @@ void FaultPlan::Isolate(Context& ctx, const char* name, sim::Machine& machine, n
     others.push_back(&cluster_.name_server_machine(i));
   }
   for (int i = 0; i < workload_.client_count(); ++i) others.push_back(&workload_.client_machine(i));
+  // The service probe is a client, too. The polls of replica groups must still reach a broker.
+  if (cluster_.NodeOn(machine.name()) < 0) others.push_back(&sim_.test_machine());
   std::erase(others, &machine);
   sim_.Partition({&machine}, others);
   if (Last(ctx, name, machine, lasts)) sim_.EndPartition({&machine}, others);

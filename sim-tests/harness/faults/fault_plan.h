@@ -85,6 +85,13 @@ class FaultPlan {
   void StrikeAtMark(Context& ctx, Event event);
   void Interrupt(Context& ctx, Event event, const sim::Machine& machine);
 
+  // strict_faults.cc. No fault begins after `end`.
+  void StrikeInTurn(Context& ctx, Tick end);
+  static bool CanOutlastFailover(const Event& event);
+  void OutlastFailover(Context& ctx, Event event);
+  [[nodiscard]] bool MayCutPower(int node) const;
+  void MakeHarmless(Event& event) const;
+
   // Each of these carries the fault out, and undoes it after `lasts`, unless `ctx` ends first.
   void Strike(Context& ctx, Event event);
   void StrikeBroker(Context& ctx, const Event& event);

@@ -73,7 +73,8 @@ class GroupFaultRun {
   void Run() {
     runtime::TaskGroup beside(ctx_);
     // SWARM-70.
-    if (group_.shape().has_controllers() && (fault_.choice >> 12) % 4 == 1) {
+    if (group_.shape().has_controllers() && (fault_.choice >> 12) % 4 == 1 &&
+        !cluster_.oracle().is_strict()) {
       beside.Spawn("fault of controllers", [this](Context& own) {
         GroupFaultRun(own, cluster_, group_, fault_, count_).FailControllers();
       });

@@ -106,7 +106,6 @@ void GrowthFaults::CutOff(Context& ctx, const std::vector<int>& nodes, bool from
 
 void GrowthFaults::Note(const char* kind, const std::string& target, nanoseconds lasts) {
   cluster_.oracle().CountFault(kind);
-  ++count_;
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}, {:.3f} s", kind, target,
           static_cast<double>(lasts.count()) / 1e9);
 }

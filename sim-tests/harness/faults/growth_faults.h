@@ -26,7 +26,6 @@ class GrowthFaults {
   void Supervise(Context& ctx);
   // Until `ctx` ends: one fault after the other. Each `stream` has draws of its own.
   void Strike(Context& ctx, uint64_t stream);
-  [[nodiscard]] int count() const { return count_; }
 
  private:
   void HoldDown(Context& ctx, const std::vector<int>& nodes, bool kills, nanoseconds lasts);
@@ -38,7 +37,6 @@ class GrowthFaults {
   sim::Simulation& sim_;
   std::set<int> present_;
   std::vector<int> holds_;  // by node: the faults that keep it down
-  int count_ = 0;
 };
 
 }  // namespace rmq::simtest

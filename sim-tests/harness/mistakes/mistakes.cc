@@ -12,7 +12,6 @@
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/sites.h"
-#include "harness/mistakes/ledger.h"
 #include "harness/mistakes/recovery_check.h"
 #include "harness/mistakes/runbook.h"
 #include "harness/mistakes/site_operator.h"
@@ -27,7 +26,10 @@ constexpr uint64_t kMostMistakes = 8;
 constexpr seconds kBetweenMistakes{3};  // on average
 constexpr seconds kMistakeLasts{3};     // on average
 constexpr seconds kSettingsAgree{30};
-constexpr seconds kAllIsConsumed{120};
+constexpr seconds kAllIsConsumed{360};
+constexpr milliseconds kResponsesArrive{200};
+// The consumer group whose offsets are reset by mistake.
+constexpr const char* kCarelessGroup = "careless";
 constexpr seconds kLastStop{120};
 
 // All draws of one mistake. It takes its further choices from `bits`.
@@ -44,72 +46,49 @@ struct Occasion {
 
 class CarelessOperator {
  public:
-  CarelessOperator(Context& ctx, Cluster& cluster, client::ClientInstance& client,
+  CarelessOperator(Context& ctx, Workload& workload, client::ClientInstance& client,
                    ControllerFleet& controllers, const LogAuditor& auditor)
       : ctx_(ctx),
-        cluster_(cluster),
-        sim_(cluster.sim()),
+        workload_(workload),
+        cluster_(workload.scene().cluster),
+        sim_(cluster_.sim()),
         client_(client),
         controllers_(controllers),
-        ledger_(cluster, client),
-        recovery_(cluster, client, auditor, ledger_) {
-    for (int broker = 0; broker < cluster.broker_count(); ++broker) {
-      runbooks_.emplace_back(cluster, client, controllers, broker);
+        victim_(workload.plan().topics.front()),
+        recovery_(workload, client, auditor) {
+    for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+      runbooks_.emplace_back(cluster_, client, controllers, broker);
     }
   }
 
-  size_t Run() {
-    if (!SetUp()) return 0;
-    runtime::Gate senders;
-    for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
-      ctx_.executor().Spawn(senders, "ledger",
-                            [this, broker](Context& own) { ledger_.Send(own, broker); });
-      if (cluster_.shape(broker).has_sites()) ServeSecondSite(senders, broker);
-    }
+  void Run() {
+    KeepEarlierBackups();
+    TakeSnapshots();
     const uint64_t count = 2 + sim_.draws().Draw("mistakes: count", sim::kNoObject, kMostMistakes);
-    runtime::Gate reader;
     if (cluster_.has_sites()) {
-      ctx_.executor().Spawn(reader, "reader", [this](Context& own) { ledger_.Consume(own); });
       MoveBetweenSites(count / 2);
     } else {
       for (uint64_t i = 0; i < count; ++i) MakeMistake();
     }
     Sleep(kBetweenMistakes);
-    senders.Close(ctx_);
-    recovery_.Run(ctx_, runbooks_);
-    if (cluster_.has_sites()) CheckAllIsConsumed();
-    reader.Close(ctx_);
-    return ledger_.owed().size();
+    workload_.Heal();
+    workload_.StopProducers(ctx_, kLastStop);
+    if (!recovery_.Run(ctx_, runbooks_)) return;
+    RewindConsumers();
+    workload_.DrainAndCheck(ctx_, kAllIsConsumed);
   }
 
  private:
-  struct Backup {
-    sim::DiskImage image;
-    RecordNames kept;  // Only that of a single broker has these.
-  };
   using Mistake = void (CarelessOperator::*)(Occasion&);
 
   void Sleep(nanoseconds duration) { (void)ctx_.SleepFor(duration); }
 
-  bool SetUp() {
-    for (Runbook& runbook : runbooks_) {
-      // A backup of the fault phase would bring back the short retention of SWARM-15.
+  void KeepEarlierBackups() {
+    for (const Runbook& runbook : runbooks_) {
       const BrokerGroup* group = cluster_.group(runbook.broker());
-      if (group != nullptr && group->backup().image.has_value() &&
-          !cluster_.oracle().messages_have_expired()) {
-        backups_[group->node(group->backup().member)].push_back({*group->backup().image, {}});
-      }
+      if (group == nullptr || !group->backup().image.has_value()) continue;
+      backups_[group->node(group->backup().member)].push_back(*group->backup().image);
     }
-    TakeSnapshots();
-    for (int i = 0; i < cluster_.name_server_count(); ++i) cluster_.StartNameServer(i);
-    for (Runbook& runbook : runbooks_) runbook.StartAll();
-    return std::ranges::all_of(runbooks_, [this](Runbook& runbook) {
-      const std::optional<int> master = runbook.Settle(ctx_);
-      if (!master.has_value()) return false;
-      const auto made = WithRetries(ctx_, [&] { return ledger_.CreateTopic(ctx_, *master); });
-      if (!made.has_value()) cluster_.oracle().Report("I15", made.error().ToString());
-      return made.has_value();
-    });
   }
 
   void TakeSnapshots() {
@@ -120,21 +99,7 @@ class CarelessOperator {
   }
 
   void TakeBackup(int node) {
-    Backup backup{.image = cluster_.broker_machine(node).disk().Image(), .kept = {}};
-    if (cluster_.group(cluster_.BrokerOf(node)) == nullptr) {
-      backup.kept = cluster_.LogOf(node).Kept(LogOnDisk::Layer::kDurable).names;
-    }
-    backups_[node].push_back(std::move(backup));
-  }
-
-  // The second sender stays with a member of the second site for as long as that takes messages.
-  void ServeSecondSite(runtime::Gate& gate, int broker) {
-    ctx_.executor().Spawn(gate, "ledger", [this, broker](Context& own) {
-      ledger_.Send(own, broker, cluster_.shape(broker).voters());
-    });
-    ctx_.executor().Spawn(gate, "generations", [this, broker](Context& own) {
-      WatchGenerations(own, cluster_, broker);
-    });
+    backups_[node].push_back(cluster_.broker_machine(node).disk().Image());
   }
 
   // SWARM-100. The first move is a takeover.
@@ -142,7 +107,14 @@ class CarelessOperator {
     using Self = CarelessOperator;
     constexpr Mistake kBetweenMoves[] = {nullptr, nullptr, &Self::KillMember, &Self::KillMember,
                                          &Self::DeleteOrPurge};
-    SiteOperator sites(cluster_, client_, ledger_, runbooks_);
+    SiteOperator sites(cluster_, client_, runbooks_);
+    runtime::Gate watching;
+    for (const Runbook& runbook : runbooks_) {
+      if (!runbook.shape().has_sites()) continue;
+      ctx_.executor().Spawn(watching, "generations", [&](Context& own) {
+        WatchGenerations(own, cluster_, runbook.broker());
+      });
+    }
     sim::Draws& draws = sim_.draws();
     for (uint64_t i = 0; i < count; ++i) {
       const bool is_planned = draws.Chance("site: planned move", sim::kNoObject, 1, 2) && i > 0;
@@ -155,17 +127,26 @@ class CarelessOperator {
       (this->*mistake)(occasion);
       occasion.runbook.StartAll();
     }
+    watching.Close(ctx_);
   }
 
-  // ORACLE-129.
-  void CheckAllIsConsumed() {
-    const std::string fault = WaitUntilFine(ctx_, kAllIsConsumed, [&] {
-      const Ledger::Ids ids = ledger_.FindUnconsumed();
-      if (ids.empty()) return std::string();
-      return fmt::format("a consumer has missed {} messages around a takeover, such as '{}'",
-                         ids.size(), *ids.begin());
-    });
-    if (!fault.empty()) cluster_.oracle().Report("I6", fault);
+  // SWARM-92. A consumer may be ahead of a log that a mistake has taken back. A takeover alone
+  // needs no such step (ORACLE-129).
+  void RewindConsumers() {
+    for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+      if (!cluster_.HadMistake(broker)) continue;
+      workload_.KillClients();
+      const Result<void> done = WithRetries(ctx_, [&]() -> Result<void> {
+        RMQ_TRY(workload_.SetUp(ctx_, client_, broker));
+        for (const GroupPlan& group : workload_.plan().groups) {
+          for (const std::string& topic : group.topics) {
+            RMQ_TRY(ResetToBegin(ctx_, client_, cluster_.broker_at(broker), topic, group.name));
+          }
+        }
+        return {};
+      });
+      if (!done.has_value()) cluster_.oracle().Report("I15", done.error().ToString());
+    }
   }
 
   void MakeMistake() {
@@ -224,8 +205,7 @@ class CarelessOperator {
       occasion.runbook.Stop(ctx_, member);
       if (occasion.Choose(4) == 1) TakeBackup(node);
     }
-    cluster_.KillBroker(node);
-    ledger_.NoteInterruption(occasion.runbook.broker());
+    occasion.runbook.Kill(member);
   }
 
   // In half of the cases all other members end, and the one with the wrong store starts first.
@@ -240,26 +220,29 @@ class CarelessOperator {
   // It is no mistake, so it explains no alarm.
   void KillMember(Occasion& occasion) {
     Count("kill broker", occasion.runbook.machine(occasion.member));
-    cluster_.KillBroker(occasion.runbook.node(occasion.member));
-    ledger_.NoteInterruption(occasion.runbook.broker());
+    occasion.runbook.Kill(occasion.member);
     Sleep(occasion.lasts);
   }
 
   // False: the member has the last copy of an acknowledged message. REQUIRES: it does not run.
-  bool Overwrite(const Occasion& occasion, const Backup& backup) {
-    Ledger::Ids last = ledger_.IdsOnlyOn(occasion.runbook.machine(occasion.member));
-    std::erase_if(last, [&](const MessageId& id) { return backup.kept.contains(id); });
-    const auto is_owed = [&](const MessageId& id) { return ledger_.owed().contains(id); };
-    // The manual says that a single broker loses what was sent after its backup.
-    if (occasion.runbook.size() > 1 && std::ranges::any_of(last, is_owed)) return false;
-    ledger_.WriteOff(last);
-    cluster_.ReplaceDisk(occasion.runbook.node(occasion.member), backup.image);
+  bool Overwrite(const Occasion& occasion, const sim::DiskImage& backup) {
+    Sleep(kResponsesArrive);
+    const int own = occasion.runbook.node(occasion.member);
+    std::set<MessageId> last = IdsOn(cluster_, cluster_.broker_machine(own));
+    for (int node = 0; node < cluster_.node_count(); ++node) {
+      if (node == own) continue;
+      for (const MessageId& id : IdsOn(cluster_, cluster_.broker_machine(node))) last.erase(id);
+    }
+    if (std::ranges::any_of(
+            last, [&](const MessageId& id) { return cluster_.oracle().IsAcknowledged(id); }))
+      return false;
+    cluster_.ReplaceDisk(own, backup);
     return true;
   }
 
   void RestoreMember(Occasion& occasion) {
     End(occasion, occasion.member);
-    const std::vector<Backup>& backups = backups_[occasion.runbook.node(occasion.member)];
+    const std::vector<sim::DiskImage>& backups = backups_[occasion.runbook.node(occasion.member)];
     if (!Overwrite(occasion, backups.at(occasion.Choose(backups.size())))) return;
     RMQ_REACHED("swarm: a broker is restored from an earlier copy");
     Begin("restore a broker", occasion);
@@ -283,7 +266,7 @@ class CarelessOperator {
   void CloneStore(Occasion& occasion) {
     End(occasion, occasion.member);
     TakeBackup(occasion.runbook.node(occasion.other));
-    const std::vector<Backup>& backups = backups_[occasion.runbook.node(occasion.other)];
+    const std::vector<sim::DiskImage>& backups = backups_[occasion.runbook.node(occasion.other)];
     if (!Overwrite(occasion, backups.at(occasion.Choose(backups.size())))) return;
     RMQ_REACHED("swarm: a member gets a clone of another member's store");
     Begin("clone a store", occasion);
@@ -291,7 +274,8 @@ class CarelessOperator {
     StartAfterMistake(occasion);
   }
 
-  // A copy of a machine runs beside it for a while, and is then thrown away.
+  // A copy of a machine runs beside it for a while, and is then thrown away. The clients can't
+  // reach it, so it takes no message along.
   void StartClone(Occasion& occasion) {
     RMQ_REACHED("swarm: a clone of a broker runs beside it");
     Begin("start a clone", occasion);
@@ -300,14 +284,17 @@ class CarelessOperator {
     std::ranges::move(runbook.KeysOf(occasion.member), std::back_inserter(keys));
     sim::Machine& machine = sim_.AddMachine(fmt::format("copy-{}", cluster_.CountCopy()));
     machine.disk().Restore(runbook.machine(occasion.member).disk().Image());
+    sim::Simulation::Machines clients;
+    for (int i = 0; i < workload_.client_count(); ++i)
+      clients.push_back(&workload_.client_machine(i));
+    sim_.Partition({&machine}, clients);
     sim::Process& clone =
         sim_.Start(machine, "broker", [keys](Context& ctx, runtime::Runtime& runtime) {
           (void)broker::RunBroker(ctx, runtime, {.overrides = keys});  // It may refuse to start.
         });
     Sleep(occasion.lasts);
     if (clone.alive()) sim_.Kill(clone);
-    ledger_.NoteInterruption(runbook.broker());
-    ledger_.WriteOff(ledger_.IdsOnlyOn(machine));
+    occasion.runbook.NoteInterruption();
   }
 
   void RunForAWhileWith(Occasion& occasion, const KeyValues& keys) {
@@ -319,7 +306,10 @@ class CarelessOperator {
   void UseWrongName(Occasion& occasion) {
     RMQ_REACHED("swarm: a store is started under another name");
     Begin("start under another name", occasion);
-    if (occasion.Choose(4) == 1) return RunForAWhileWith(occasion, {{"brokerName", "broker-z"}});
+    if (occasion.Choose(4) == 1) {  // Cluster::BrokerNamed goes by the last letter.
+      return RunForAWhileWith(
+          occasion, {{"brokerName", "new-" + Cluster::BrokerName(occasion.runbook.broker())}});
+    }
     const Runbook& victim = runbooks_.at((occasion.runbook.broker() + 1) % runbooks_.size());
     cluster_.NoteMistake(victim.broker());
     KeyValues keys = {{"brokerName", Cluster::BrokerName(victim.broker())}};
@@ -376,22 +366,17 @@ class CarelessOperator {
     const auto command = [&](Context& own) {
       for (int member = 0; member < runbook.size(); ++member) {
         const BrokerAt broker = cluster_.node_at(runbook.node(member));
-        if (deletes ? DeleteTopic(own, client_, broker, kLedgerName).has_value()
-                    : client::PurgeTopic(own, client_, broker.address, kLedgerName).has_value()) {
+        if (deletes ? DeleteTopic(own, client_, broker, victim_.name).has_value()
+                    : client::PurgeTopic(own, client_, broker.address, victim_.name).has_value()) {
           return;
         }
       }
     };
-    bool has_ended = false;
     runtime::TaskGroup running(ctx_);
-    running.Spawn("command", [&](Context& own) {
-      command(own);
-      has_ended = true;
-    });
+    running.Spawn("command", command);
     if (occasion.Choose(3) == 1) {
       RMQ_REACHED("swarm: a deletion or a purge is interrupted");
       Sleep(microseconds(100) * (int64_t{1} << occasion.Choose(10)));
-      if (deletes && !has_ended) recovery_.NoteInterruptedDeletion(runbook.broker());
       KillMember(occasion);
       runbook.StartAll();
     }
@@ -400,7 +385,10 @@ class CarelessOperator {
     if (occasion.Choose(3) == 1) command(ctx_);
     if (!deletes || occasion.Flip()) return;
     for (int member = 0; member < runbook.size(); ++member) {
-      if (ledger_.CreateTopic(ctx_, runbook.node(member)).has_value()) break;
+      if (client::CreateTopic(ctx_, client_, cluster_.broker_address(runbook.node(member)),
+                              victim_.Config())
+              .has_value())
+        break;
     }
   }
 
@@ -422,33 +410,33 @@ class CarelessOperator {
   }
 
   [[nodiscard]] MessageQueue FirstQueueAt(int node) const {
-    return {kLedgerName, cluster_.node_at(node).name, 0};
+    return {victim_.name, cluster_.node_at(node).name, 0};
   }
 
   // Moves the consumer group from the first message to the end. Returns the id that undoes that,
   // which is empty if the broker lists none.
   Result<std::string> SkipAllMessages(int node) {
     const BrokerAt master = cluster_.node_at(node);
-    RMQ_TRY(SetGroupVersion(ctx_, client_, master, kLedgerName, 1));
-    RMQ_TRY(client::UpdateConsumerOffset(ctx_, client_, master.address, kLedgerName,
+    RMQ_TRY(SetGroupVersion(ctx_, client_, master, kCarelessGroup, 1));
+    RMQ_TRY(client::UpdateConsumerOffset(ctx_, client_, master.address, kCarelessGroup,
                                          FirstQueueAt(node), {0}));
-    RMQ_TRY(ResetToBegin(ctx_, client_, master, kLedgerName, kLedgerName));
+    RMQ_TRY(ResetToBegin(ctx_, client_, master, victim_.name, kCarelessGroup));
     RMQ_TRY(offset_before_reset_, Committed(node));
-    RMQ_TRY(client::ResetOffsetsByTime(ctx_, client_, master.address, kLedgerName, kLedgerName,
+    RMQ_TRY(client::ResetOffsetsByTime(ctx_, client_, master.address, kCarelessGroup, victim_.name,
                                        WallTime{-1}));
     RMQ_TRY(const int64_t after, Committed(node));
     if (after == offset_before_reset_) return Fail(ErrorCode::kNotFound, "the queue is empty");
     RMQ_TRY(const auto list, recovery_.List(ctx_, node));
     std::string id;
     for (const wire::Recoverable& item : list.items) {
-      if (item.kind == wire::kChangedOffsetsKind && item.group == kLedgerName) id = item.id;
+      if (item.kind == wire::kChangedOffsetsKind && item.group == kCarelessGroup) id = item.id;
     }
     return id;
   }
 
   Result<int64_t> Committed(int node) {
     RMQ_TRY(const auto table, FetchCommitted(ctx_, client_, cluster_.node_at(node)));
-    const auto found = table.find({kLedgerName, FirstQueueAt(node)});
+    const auto found = table.find({kCarelessGroup, FirstQueueAt(node)});
     if (found == table.end()) return Fail(ErrorCode::kNotFound, "the group has no offset");
     return found->second;
   }
@@ -502,36 +490,35 @@ class CarelessOperator {
   }
 
   Context& ctx_;
+  Workload& workload_;
   Cluster& cluster_;
   sim::Simulation& sim_;
   client::ClientInstance& client_;
   ControllerFleet& controllers_;
-  Ledger ledger_;
+  const TopicPlan& victim_;  // of deletions, purges and resets
   RecoveryCheck recovery_;
   std::vector<Runbook> runbooks_;                                  // by broker
-  std::map<int, std::vector<Backup>> backups_;                     // by node
+  std::map<int, std::vector<sim::DiskImage>> backups_;             // by node
   std::map<int, std::vector<sim::DiskImage>> controller_backups_;  // by controller
   int64_t offset_before_reset_ = 0;
 };
 
 }  // namespace
 
-size_t RunMistakes(Context& ctx, Cluster& cluster, const LogAuditor& auditor) {
-  cluster.BeginMistakes();
-  SetWeather(cluster, {});
+void RunMistakes(Context& ctx, Workload& workload, const LogAuditor& auditor) {
+  Cluster& cluster = workload.scene().cluster;
+  cluster.oracle().FollowOnlyIds();
+  workload.LocksMayBeLost();
   // A replica group may be switched to controller mode in a cluster that has had no controllers.
   const bool needs_one = cluster.has_replicas() && cluster.controllers().size() == 0;
   ControllerFleet added(cluster.sim(), cluster.oracle(), needs_one ? 1 : 0, cluster.AccessKeys());
   ControllerFleet& controllers = needs_one ? added : cluster.controllers();
-  controllers.KillAll();  // They may still be stopping.
-  cluster.ControllersAt(kSecondSite).KillAll();
-  size_t owed = 0;
-  WithClient(ctx, cluster.sim(), cluster.name_server_list(), kLedgerName, [&](auto& client) {
-    owed = CarelessOperator(ctx, cluster, client, controllers, auditor).Run();
+  WithClient(ctx, cluster.sim(), cluster.name_server_list(), kCarelessGroup, [&](auto& client) {
+    CarelessOperator(ctx, workload, client, controllers, auditor).Run();
   });
+  workload.KillClients();
   cluster.StopAll(ctx, kLastStop);
   added.KillAll();
-  return owed;
 }
 
 }  // namespace rmq::simtest

@@ -6,21 +6,40 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
 #include "runtime/gate.h"
+#include "wire/message_properties.h"
 
 namespace rmq::simtest {
 namespace {
 
 constexpr seconds kAllIsRecovered{120};
 
-int64_t CountOfLedger(const wire::Recoverable& item) {
-  const auto count = item.message_counts.find(kLedgerName);
-  return count == item.message_counts.end() ? 0 : count->second;
-}
+// Members save the mark of what was acknowledged every 100 ms, and disks take some time.
+constexpr milliseconds kMarkIsSaved{500};
 
 }  // namespace
+
+// The first key of a message is its id.
+std::set<MessageId> IdsOn(const Cluster& cluster, sim::Machine& machine) {
+  const sim::Disk& disk = machine.disk();
+  std::set<MessageId> ids;
+  for (const LogOnDisk::Record& record : LogOnDisk(disk, cluster.LogOf(0).file_size()).Records()) {
+    if (record.role.empty()) ids.insert(record.id);  // A retry is no copy of its message.
+  }
+  const std::string prefix = fmt::format("{}\1", wire::kPropertyKeys);
+  for (const std::string& path : disk.ListFiles()) {
+    if (!path.starts_with("store/saved/")) continue;
+    const std::string text = disk.ReadFile(path).value_or("");
+    for (size_t at = text.find(prefix); at != std::string::npos; at = text.find(prefix, at)) {
+      at += prefix.size();
+      ids.insert(text.substr(at, text.find_first_of(" \2", at) - at));
+    }
+  }
+  return ids;
+}
 
 Result<wire::RecoverableList> RecoveryCheck::List(Context& ctx, int node) {
   RMQ_TRY(auto list, Ask<wire::RecoverableList>(ctx, client_, cluster_.node_at(node),
@@ -50,13 +69,13 @@ bool RecoveryCheck::FindMasters(Context& ctx, std::span<Runbook> runbooks) {
   });
 }
 
-void RecoveryCheck::Run(Context& ctx, std::span<Runbook> runbooks) {
+bool RecoveryCheck::Run(Context& ctx, std::span<Runbook> runbooks) {
   for (Runbook& runbook : runbooks) runbook.StartAll();
-  if (!FindMasters(ctx, runbooks)) return;
+  if (!FindMasters(ctx, runbooks)) return false;
   const auto check_reports = [&]() -> Result<void> {
     // A master may have handed over to the preferred leader.
     if (!FindMasters(ctx, runbooks)) return {};
-    RMQ_TRY(const Ledger::Ids missing, FindMissing(ctx));
+    RMQ_TRY(const Messages missing, FindMissing(ctx));
     for (const Runbook& runbook : runbooks) RMQ_TRY(CheckIsReported(ctx, runbook, missing));
     return {};
   };
@@ -64,64 +83,84 @@ void RecoveryCheck::Run(Context& ctx, std::span<Runbook> runbooks) {
     cluster_.oracle().Report("I1", std::string(reported.error().message()));
   }
   for (Runbook& runbook : runbooks) {
-    if (!InterruptRecovery(ctx, runbook).has_value()) return;
+    if (!InterruptRecovery(ctx, runbook).has_value()) return false;
   }
   runtime::Gate checks;
-  ctx.executor().Spawn(checks, "checks", [this](Context& own) { ledger_.AnswerChecks(own); });
+  ctx.executor().Spawn(checks, "checks",
+                       [this](Context& own) { workload_.producers().AnswerChecks(own, client_); });
   const auto left = [&] {
     const Result<void> done = RecoverAndRead(ctx);
     if (done.has_value()) return std::string();
     FindMasters(ctx, runbooks);
     return std::string(done.error().message());
   };
-  const std::string fault = WaitUntilFine(ctx, kAllIsRecovered, left, seconds(4));
+  const std::string fault =
+      WaitUntilFine(ctx, kAllIsRecovered + cluster_.LongestDelay(), left, seconds(10));
   if (!fault.empty()) cluster_.oracle().Report("I1", fault);
   checks.Close(ctx);
+  return fault.empty();
 }
 
 // A replica may have forwarded a message to a broker that had taken its master's name.
-Result<Ledger::Ids> RecoveryCheck::FindMissing(Context& ctx) {
-  Ledger::Ids missing;
-  for (const auto& [id, entry] : ledger_.owed()) missing.insert(id);
-  for (const int master : masters_) {
-    RMQ_TRY(const Ledger::Ids found, ledger_.Read(ctx, master));
-    for (const MessageId& id : found) missing.erase(id);
-    for (const MessageId& id : ledger_.HeldByClock(master)) missing.erase(id);
-  }
-  return missing;
+Result<RecoveryCheck::Messages> RecoveryCheck::FindMissing(Context& ctx) {
+  Oracle& oracle = cluster_.oracle();
+  const Tick since = cluster_.sim().Now();
+  const auto reader = client::PullConsumer::Create(client_, {.group = "inspector"}).value();
+  const auto read_all = [&]() -> Result<void> {
+    for (const int node : masters_) {
+      const BrokerAt master = cluster_.node_at(node);
+      RMQ_TRY(auto queue_counts, FetchTopicVersions(ctx, client_, master));
+      for (const TopicPlan& topic : workload_.plan().topics) {
+        for (int32_t id = 0; id < queue_counts[topic.name]; ++id) {
+          const MessageQueue queue{topic.name, master.name, id};
+          RMQ_TRY(const auto messages, ReadMessages(ctx, *reader, queue));
+          for (const client::MessagePtr& message : messages) {
+            oracle.Read(CheckSameMessage(*message, "pulled", oracle), queue,
+                        message->queue_offset.value);
+          }
+        }
+      }
+    }
+    return {};
+  };
+  const Result<void> read = read_all();
+  reader->Close(ctx);
+  RMQ_TRY(read);
+  return oracle.UnreadSince(since);
 }
 
 // ORACLE-119. A message that waits is missing for a good reason, so only the others are counted.
 Result<void> RecoveryCheck::CheckIsReported(Context& ctx, const Runbook& runbook,
-                                            const Ledger::Ids& missing) {
-  Ledger::Ids hidden;
-  for (int member = 0; member < runbook.size(); ++member) {
-    for (const MessageId& id : ledger_.IdsOn(runbook.machine(member))) {
-      if (missing.contains(id) && !ledger_.owed().at(id).waits) hidden.insert(id);
-    }
+                                            const Messages& missing) {
+  std::set<MessageId> on_disks;
+  for (int member = 0; member < runbook.size() && !missing.empty(); ++member) {
+    on_disks.merge(IdsOn(cluster_, runbook.machine(member)));
   }
+  Messages hidden = missing;
+  std::erase_if(hidden,
+                [&](const Oracle::Owed& one) { return one.waits || !on_disks.contains(one.id); });
   if (hidden.empty()) return {};
   RMQ_REACHED("swarm: a mistake has taken acknowledged messages out of their queues");
   const int broker = runbook.broker();
   RMQ_TRY(const auto list, List(ctx, masters_.at(broker)));
   int64_t listed = 0;
-  bool is_purged = false;
-  // RECOVER-2. The ledger has one send in flight at each site of a replica group.
-  const int64_t in_flight = runbook.shape().has_sites() ? 2 : 1;
   for (const wire::Recoverable& item : list.items) {
-    listed += CountOfLedger(item);
-    if (item.kind != wire::kChangedOffsetsKind && item.topic == kLedgerName) listed += in_flight;
-    is_purged |= item.kind == wire::kPurgedTopicKind && item.topic == kLedgerName;
+    if (item.kind == wire::kSavedRecordsKind) {
+      for (const auto& [topic, count] : item.message_counts) listed += count;
+    } else if (item.kind != wire::kChangedOffsetsKind) {
+      // RECOVER-2: the count of a removal leaves out the sends that were under way.
+      std::erase_if(hidden, [&](const Oracle::Owed& one) { return one.topic == item.topic; });
+    }
   }
   if (listed < std::ssize(hidden)) {
     return Fail(ErrorCode::kCorruption,
                 fmt::format("{} lists {} messages as recoverable, and lacks {}",
                             Cluster::BrokerName(broker), listed, Describe(hidden)));
   }
-  std::erase_if(hidden, [&](const MessageId& id) { return ledger_.owed().at(id).may_be_unmarked; });
-  if (hidden.empty() || is_purged || interrupted_deletions_.contains(broker) ||
-      auditor_.HasReportedLoss(broker, began_))
-    return {};
+  std::erase_if(hidden, [&](const Oracle::Owed& one) {
+    return runbook.WasInterrupted({one.send.from, one.send.until + kMarkIsSaved});
+  });
+  if (hidden.empty() || auditor_.HasReportedLoss(broker, began_)) return {};
   return Fail(ErrorCode::kCorruption, fmt::format("{} has raised no alarm, and lacks {}",
                                                   Cluster::BrokerName(broker), Describe(hidden)));
 }
@@ -129,27 +168,9 @@ Result<void> RecoveryCheck::CheckIsReported(Context& ctx, const Runbook& runbook
 // Each call repeats the requests of the last one, which must change nothing.
 Result<void> RecoveryCheck::RecoverAll(Context& ctx, int node) {
   RMQ_TRY(const auto list, List(ctx, node));
-  // Saved records that are recovered while their topic is deleted come back with that topic.
-  int64_t saved_count = 0;
-  for (const wire::Recoverable& item : list.items) {
-    if (item.kind == wire::kSavedRecordsKind) saved_count += CountOfLedger(item);
-  }
   Result<void> all;
   for (const wire::Recoverable& item : list.items) {
-    const bool has_messages = item.kind == wire::kSavedRecordsKind ||
-                              (item.kind != wire::kChangedOffsetsKind && item.topic == kLedgerName);
-    if (!has_messages) continue;
-    // ORACLE-118. The list leaves out the messages that were on their way into the log, and those
-    // that have become due while the topic was deleted.
-    constexpr int64_t kMostInFlight = 10;
-    const int64_t unlisted =
-        kMostInFlight +
-        (item.kind == wire::kDeletedTopicKind ? ledger_.waiting_count() + saved_count : 0);
-    if (item.kind != wire::kSavedRecordsKind &&
-        item.delivered_count > CountOfLedger(item) + unlisted) {
-      cluster_.oracle().Report(
-          "I9", "a recovery has delivered more than it has listed: " + wire::ToJson(item));
-    }
+    if (item.kind == wire::kChangedOffsetsKind) continue;
     RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the operator recovers {}",
             wire::ToJson(item));
     Result<void> begun = Recover(ctx, node, item.id);
@@ -181,21 +202,23 @@ Result<void> RecoveryCheck::RecoverAndRead(Context& ctx) {
     if (!begun.has_value()) refusals += "\n" + begun.error().ToString();
   }
   RMQ_TRY(ctx.SleepFor(seconds(1)));
-  RMQ_TRY(const Ledger::Ids missing, FindMissing(ctx));
+  RMQ_TRY(const Messages missing, FindMissing(ctx));
   if (missing.empty()) return {};
-  for (const int master : masters_) RMQ_TRY(ledger_.CreateTopic(ctx, master));
+  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    RMQ_TRY(workload_.SetUp(ctx, client_, broker));
+  }
   return Fail(ErrorCode::kCorruption,
               fmt::format("no recovery brings back {}{}", Describe(missing), refusals));
 }
 
-std::string RecoveryCheck::Describe(const Ledger::Ids& ids) const {
-  const MessageId& first = *ids.begin();
+std::string RecoveryCheck::Describe(const Messages& messages) const {
+  const MessageId& first = messages.front().id;
   std::vector<std::string> holders;
   for (int node = 0; node < cluster_.node_count(); ++node) {
     sim::Machine& machine = cluster_.broker_machine(node);
-    if (ledger_.IdsOn(machine).contains(first)) holders.push_back(machine.name());
+    if (IdsOn(cluster_, machine).contains(first)) holders.push_back(machine.name());
   }
-  return fmt::format("{} acknowledged messages, such as '{}' on the disks of [{}]", ids.size(),
+  return fmt::format("{} acknowledged messages, such as '{}' on the disks of [{}]", messages.size(),
                      first, fmt::join(holders, " "));
 }
 

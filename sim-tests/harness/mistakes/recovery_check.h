@@ -10,50 +10,50 @@
 #include <vector>
 
 #include "harness/checkers/log_auditor.h"
-#include "harness/mistakes/ledger.h"
 #include "harness/mistakes/runbook.h"
+#include "harness/workloads/workload.h"
 #include "wire/recovery.h"
 
 namespace rmq::simtest {
 
+// The ids of the messages that `machine` has in its log or among its saved records.
+std::set<MessageId> IdsOn(const Cluster& cluster, sim::Machine& machine);
+
 class RecoveryCheck {
  public:
   // Only what `auditor` hears from now on counts as a report.
-  RecoveryCheck(Cluster& cluster, client::ClientInstance& client, const LogAuditor& auditor,
-                Ledger& ledger)
-      : cluster_(cluster),
+  RecoveryCheck(Workload& workload, client::ClientInstance& client, const LogAuditor& auditor)
+      : workload_(workload),
+        cluster_(workload.scene().cluster),
         client_(client),
         auditor_(auditor),
-        ledger_(ledger),
-        began_(cluster.sim().Now()) {}
+        began_(cluster_.sim().Now()) {}
 
-  // REQUIRES: the Ledger sends no more.
-  void Run(Context& ctx, std::span<Runbook> runbooks);
-
-  // A deletion has got no response, so a kill may have come between its record and its log line.
-  void NoteInterruptedDeletion(int broker) { interrupted_deletions_.insert(broker); }
+  // False: a violation is reported. REQUIRES: the producers have stopped.
+  bool Run(Context& ctx, std::span<Runbook> runbooks);
 
   // Fails unless the master on `node` has heard all its members.
   Result<wire::RecoverableList> List(Context& ctx, int node);
   Result<void> Recover(Context& ctx, int node, const std::string& id);
 
  private:
+  using Messages = std::vector<Oracle::Owed>;
+
   // False: a replica group does not settle.
   bool FindMasters(Context& ctx, std::span<Runbook> runbooks);
-  Result<Ledger::Ids> FindMissing(Context& ctx);
-  Result<void> CheckIsReported(Context& ctx, const Runbook& runbook, const Ledger::Ids& missing);
+  Result<Messages> FindMissing(Context& ctx);
+  Result<void> CheckIsReported(Context& ctx, const Runbook& runbook, const Messages& missing);
   Result<void> RecoverAll(Context& ctx, int node);
   Result<void> InterruptRecovery(Context& ctx, Runbook& runbook);
   Result<void> RecoverAndRead(Context& ctx);
-  [[nodiscard]] std::string Describe(const Ledger::Ids& ids) const;
+  [[nodiscard]] std::string Describe(const Messages& messages) const;
 
+  Workload& workload_;
   Cluster& cluster_;
   client::ClientInstance& client_;
   const LogAuditor& auditor_;
-  Ledger& ledger_;
   const Tick began_;
-  std::vector<int> masters_;             // nodes, by broker
-  std::set<int> interrupted_deletions_;  // brokers
+  std::vector<int> masters_;  // nodes, by broker
 };
 
 }  // namespace rmq::simtest

@@ -36,10 +36,7 @@ Runbook::Runbook(Cluster& cluster, client::ClientInstance& client, ControllerFle
       master_(shape_.size == 1 ? 0 : cluster.group(broker)->master()) {}
 
 KeyValues Runbook::KeysOf(int member) const {
-  // The Ledger's topic has no type, and its transactions stay open until the phase ends.
-  KeyValues keys = {{"enableTopicMessageTypeCheck", "false"},
-                    {"transactionCheckMax", "1000"},
-                    {"transactionCheckInterval", "3000"}};
+  KeyValues keys;
   if (size() == 1) return keys;
   if (shape_.has_sites()) {  // Such a replica group keeps its mode.
     std::ranges::move(cluster_.group(broker_)->KeysForStart(member), std::back_inserter(keys));
@@ -79,6 +76,16 @@ void Runbook::StartAll() {
   if (shape_.has_controllers()) controllers_.StartAll();
   if (shape_.has_sites()) cluster_.ControllersAt(kSecondSite).StartAll();
   for (int member = 0; member < size(); ++member) Start(member);
+}
+
+void Runbook::Kill(int member) {
+  cluster_.KillBroker(node(member));
+  NoteInterruption();
+}
+
+bool Runbook::WasInterrupted(Interval time) const {
+  return std::ranges::any_of(interruptions_,
+                             [&](Tick at) { return time.from <= at && at <= time.until; });
 }
 
 void Runbook::Stop(Context& ctx, int member) {
@@ -121,7 +128,9 @@ std::optional<int> Runbook::Settle(Context& ctx) {
     const Tick deadline = ctx.Now() + kOperatorWaits;
     while (ctx.Now() < deadline && ctx.SleepFor(kStatusInterval).has_value()) {
       status = FetchStatus(ctx);
-      if (status.is_settled) return node(status.masters.front());
+      if (!status.is_settled) continue;
+      if (size() > 1) cluster_.group(broker_)->NoteMaster(status.masters.front());
+      return node(status.masters.front());
     }
     RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the operator sees:{}", status.text);
     if (size() > 1) Intervene(ctx, status, attempt);

@@ -24,6 +24,10 @@ class Runbook {
   // Starts a member that is down with its file, and with `keys` on top of that.
   void Start(int member, const KeyValues& keys = {});
   void StartAll();
+  void Kill(int member);
+  // A member has ended now, perhaps before it had saved the mark of what it has acknowledged.
+  void NoteInterruption() { interruptions_.push_back(cluster_.sim().Now()); }
+  [[nodiscard]] bool WasInterrupted(Interval time) const;
   // Waits for a clean stop.
   void Stop(Context& ctx, int member);
   // The replication keys in the member's file.
@@ -70,6 +74,7 @@ class Runbook {
   int master_ = 0;  // by the files
   std::string_view home_ = kFirstHome;
   std::set<int> clones_;
+  std::vector<Tick> interruptions_;
 };
 
 }  // namespace rmq::simtest

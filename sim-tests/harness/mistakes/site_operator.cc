@@ -23,9 +23,9 @@ enum class Disaster : uint8_t { kCut, kKill, kCutThenKill };
 
 }  // namespace
 
-SiteOperator::SiteOperator(Cluster& cluster, client::ClientInstance& client, Ledger& ledger,
+SiteOperator::SiteOperator(Cluster& cluster, client::ClientInstance& client,
                            std::span<Runbook> runbooks)
-    : cluster_(cluster), client_(client), ledger_(ledger) {
+    : cluster_(cluster), client_(client) {
   for (Runbook& runbook : runbooks) {
     if (runbook.shape().has_sites()) runbooks_.push_back(&runbook);
   }
@@ -48,10 +48,10 @@ void SiteOperator::Pause(Context& ctx) {
 
 void SiteOperator::KillHome() {
   cluster_.ControllersAt(home_).KillAll();
-  for (int node = 0; node < cluster_.node_count(); ++node) {
-    if (cluster_.SiteOf(node) != home_) continue;
-    cluster_.KillBroker(node);
-    ledger_.NoteInterruption(cluster_.BrokerOf(node));
+  for (Runbook* runbook : runbooks_) {
+    for (int member = 0; member < runbook->size(); ++member) {
+      if (runbook->shape().SiteOf(member) == home_) runbook->Kill(member);
+    }
   }
 }
 
@@ -145,8 +145,7 @@ void SiteOperator::InterruptMove(Context& ctx, bool is_forced) {
   (void)client::ApplySiteMove(command, client_, move, *steps, kNever);
   auto member = static_cast<int>(choice / 2 % runbook.size());
   while (runbook.shape().SiteOf(member) == home_) member = (member + 1) % runbook.size();
-  cluster_.KillBroker(runbook.node(member));
-  ledger_.NoteInterruption(runbook.broker());
+  runbook.Kill(member);
   runbook.Start(member);
 }
 

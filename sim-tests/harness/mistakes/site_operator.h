@@ -1,5 +1,5 @@
 // SiteOperator loses the home of a cluster with two sites, lets the other site take over, and
-// brings the old home back, while the Ledger sends. SWARM-100, ORACLE-129.
+// brings the old home back, while the clients go on. SWARM-100, ORACLE-129.
 //
 // Called from fibers of the test process.
 #pragma once
@@ -8,7 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/mistakes/ledger.h"
 #include "harness/mistakes/runbook.h"
 
 namespace rmq::simtest {
@@ -16,8 +15,7 @@ namespace rmq::simtest {
 class SiteOperator {
  public:
   // All outlive it. Of `runbooks` it uses those with two sites.
-  SiteOperator(Cluster& cluster, client::ClientInstance& client, Ledger& ledger,
-               std::span<Runbook> runbooks);
+  SiteOperator(Cluster& cluster, client::ClientInstance& client, std::span<Runbook> runbooks);
 
   // Each of these begins when all replica groups have settled, and moves them to the other site.
   // After a takeover the old home has just been started or connected again.
@@ -36,7 +34,6 @@ class SiteOperator {
 
   Cluster& cluster_;
   client::ClientInstance& client_;
-  Ledger& ledger_;
   std::vector<Runbook*> runbooks_;
   std::string_view home_ = kFirstHome;
 };

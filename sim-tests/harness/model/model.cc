@@ -84,7 +84,7 @@ void Model::BytesWritten(Tick at, std::string_view process, std::string_view to_
 }
 
 void Model::See(std::string_view process, std::string_view to_machine, uint64_t pipe, Slice bytes) {
-  if (cluster_.is_in_mistakes()) return;
+  if (!cluster_.oracle().follows_offsets()) return;
   const auto [entry, is_new] = pipes_.try_emplace(pipe);
   Pipe& own = entry->second;
   if (is_new) own = OpenPipe(process, to_machine, pipe);

@@ -308,12 +308,6 @@ std::vector<WaitingRule::Owed> WaitingRule::Missing(std::span<const std::string>
   return missing;
 }
 
-size_t WaitingRule::CountAcked() const {
-  return std::ranges::count_if(messages_, [](const auto& entry) {
-    return std::ranges::any_of(entry.second.sends, &Send::is_acked);
-  });
-}
-
 milliseconds WaitingRule::LongestWait() const {
   milliseconds longest{0};
   for (const auto& [key, message] : messages_) {

@@ -49,8 +49,6 @@ class WaitingRule final : public Rule {
   [[nodiscard]] bool HasMessagesOf(const std::string& topic) const {
     return topics_.contains(topic);
   }
-  // How many of the messages were acknowledged.
-  [[nodiscard]] size_t CountAcked() const;
 
  private:
   struct Send {

@@ -6,37 +6,41 @@
 #include "harness/occasions.h"
 #include "harness/retry.h"
 #include "harness/workloads/administrator.h"
-#include "harness/workloads/request_scripts.h"
 #include "runtime/gate.h"
 
 namespace rmq::simtest {
+
+struct AdminAction {
+  enum class Use : uint8_t { kSwarm, kSwarmAndGrowth, kTour };
+
+  const char* name;
+  Administrator::Action action;
+  int weight;
+  Use use = Use::kSwarm;
+};
+
 namespace {
+
+using enum AdminAction::Use;
 
 constexpr int kAdministrators = 3;
 constexpr milliseconds kMeanTimeToAdminAction{300};
 constexpr uint64_t kActionsPerReset = 32;
 constexpr microseconds kLatestResetOfAction{8000};
 
-struct AdminAction {
-  const char* name;
-  Administrator::Action action;
-  int weight;
-  bool suits_growth = false;
-};
-
 constexpr auto kAdminActions = std::to_array<AdminAction>({
     {"read the tables", &Administrator::ReadTables, 3},
-    {"change a topic", &Administrator::ChangeTopic, 8, true},
+    {"change a topic", &Administrator::ChangeTopic, 8, kSwarmAndGrowth},
     {"send to a topic", &Administrator::SendToOwnTopic, 8},
-    {"delete a topic", &Administrator::DeleteTopic, 4, true},
+    {"delete a topic", &Administrator::DeleteTopic, 4, kSwarmAndGrowth},
     {"create a topic in the cluster", &Administrator::CreateTopicInCluster, 1},
-    {"change a consumer group", &Administrator::ChangeGroup, 5, true},
+    {"change a consumer group", &Administrator::ChangeGroup, 5, kSwarmAndGrowth},
     {"change a consumer group in a topic", &Administrator::ChangeGroupInTopic, 2},
-    {"delete a consumer group", &Administrator::DeleteGroup, 3, true},
-    {"change a user", &Administrator::ChangeUser, 3, true},
-    {"change policies", &Administrator::ChangePolicies, 2, true},
-    {"try a permission at a broker", &Administrator::TryPermissionAtBroker, 6, true},
-    {"try a permission elsewhere", &Administrator::TryPermissionAtOtherServer, 3, true},
+    {"delete a consumer group", &Administrator::DeleteGroup, 3, kSwarmAndGrowth},
+    {"change a user", &Administrator::ChangeUser, 3, kSwarmAndGrowth},
+    {"change policies", &Administrator::ChangePolicies, 2, kSwarmAndGrowth},
+    {"try a permission at a broker", &Administrator::TryPermissionAtBroker, 6, kSwarmAndGrowth},
+    {"try a permission elsewhere", &Administrator::TryPermissionAtOtherServer, 3, kSwarmAndGrowth},
     {"edit the ACL files", &Administrator::EditAclFiles, 0},
     {"limit rates", &Administrator::LimitRates, 0},
     {"reset offsets", &Administrator::ResetOffsets, 6},
@@ -46,15 +50,15 @@ constexpr auto kAdminActions = std::to_array<AdminAction>({
     {"change a setting", &Administrator::ChangeSetting, 1},
     {"change a key", &Administrator::ChangeKey, 4},
     {"wipe a write permission", &Administrator::WipeWritePermission, 1},
-    {"read a page", &Administrator::ReadPage, 1},
-    {"compare the views of a queue", &Administrator::CompareViewsOfQueue, 2},
-    {"view a new message", &Administrator::ViewNewMessage, 5},
-    {"join and leave", &Administrator::JoinAndLeave, 1},
-    {"trace a message", &Administrator::TraceMessage, 1},
-    {"ask about the workload", &Administrator::AskAboutWorkload, 10, true},
-    {"compare the views of a replica group", &Administrator::CompareViewsOfReplicaGroup, 1, true},
-    {"compare snapshots", &Administrator::CompareSnapshots, 4},
-    {"count traffic", &Administrator::CountTraffic, 0},
+    {"read a page", &Administrator::ReadPage, 1, kTour},
+    {"compare the views of a queue", &Administrator::CompareViewsOfQueue, 2, kTour},
+    {"view a new message", &Administrator::ViewNewMessage, 5, kTour},
+    {"join and leave", &Administrator::JoinAndLeave, 1, kTour},
+    {"trace a message", &Administrator::TraceMessage, 1, kTour},
+    {"ask about the workload", &Administrator::AskAboutWorkload, 10, kTour},
+    {"compare the views of a replica group", &Administrator::CompareViewsOfReplicaGroup, 1, kTour},
+    {"compare snapshots", &Administrator::CompareSnapshots, 4, kTour},
+    {"count traffic", &Administrator::CountTraffic, 0, kTour},
 });
 
 // Takes `action` in a healed cluster.
@@ -80,6 +84,11 @@ std::vector<int> Administration::Brokers() const {
   return brokers;
 }
 
+bool Administration::Takes(const AdminAction& action) const {
+  if (only_compares_) return action.use == kTour;
+  return action.use == kSwarmAndGrowth || (action.use == kSwarm && present_ == nullptr);
+}
+
 void Administration::Run(Context& ctx) {
   program_.Start([this](Context& main, runtime::Runtime& runtime) {
     runtime::TaskGroup administrators(main);
@@ -98,8 +107,7 @@ void Administration::Work(Context& ctx, runtime::Runtime& runtime, int number) {
   sim::Draws& draws = sim.draws();
   std::vector<Administrator::Action> actions;
   for (const AdminAction& one : kAdminActions) {
-    if (present_ == nullptr || one.suits_growth)
-      actions.insert(actions.end(), one.weight, one.action);
+    if (Takes(one)) actions.insert(actions.end(), one.weight, one.action);
   }
   const nanoseconds mean = kMeanTimeToAdminAction * (present_ == nullptr ? 1 : 5);
   Administrator administrator(ctx, scene_, runtime, number, present_ != nullptr);
@@ -132,9 +140,7 @@ void Administration::Finish(Context& ctx) {
   Administrator last(ctx, scene_, scene_.cluster.sim().runtime(), kAdministrators,
                      present_ != nullptr);
   for (const AdminAction& action : kAdminActions) {
-    if (present_ == nullptr || action.suits_growth) {
-      InsistOn(ctx, scene_, last, action, Brokers().back());
-    }
+    if (Takes(action)) InsistOn(ctx, scene_, last, action, Brokers().back());
   }
   // A wipe without a response may have taken effect after the call that should undo it.
   for (int server = 0; server < scene_.cluster.name_server_count() && present_ == nullptr;
@@ -144,7 +150,6 @@ void Administration::Finish(Context& ctx) {
   InsistOn(ctx, scene_, last, {"undo a wipe", &Administrator::RestoreWritePermission, 0},
            Brokers().back());
   last.Close();
-  if (present_ == nullptr) RunRequestScripts(ctx, scene_);
 }
 
 void Administration::CheckAll(Context& ctx) {

@@ -11,6 +11,8 @@
 
 namespace rmq::simtest {
 
+struct AdminAction;
+
 class Administration {
  public:
   // With `present` the cluster grows and shrinks, and has only these replica groups. The
@@ -18,6 +20,9 @@ class Administration {
   explicit Administration(Scene& scene, const std::set<int>* present = nullptr)
       : scene_(scene), present_(present), program_(scene.cluster.sim(), "administrator") {}
 
+  // From now on the administrators change nothing of the cluster, and compare what it shows.
+  // TOUR-2.
+  void OnlyCompareViews() { only_compares_ = true; }
   // Works until `ctx` ends with the fault phase.
   void Run(Context& ctx);
   // Ends the program, and takes each action until it succeeds: I15. REQUIRES: a healed cluster.
@@ -29,10 +34,12 @@ class Administration {
  private:
   void Work(Context& ctx, runtime::Runtime& runtime, int number);
   [[nodiscard]] std::vector<int> Brokers() const;
+  [[nodiscard]] bool Takes(const AdminAction& action) const;
 
   Scene& scene_;
   const std::set<int>* present_;
   Bystander program_;
+  bool only_compares_ = false;
   bool is_over_ = false;
 };
 

@@ -13,9 +13,10 @@ namespace rmq::simtest {
 namespace {
 
 // SWARM-95.
-void DrawFilters(sim::Draws& draws, uint64_t number, GroupPlan& group) {
+void DrawFilters(sim::Draws& draws, uint64_t number, bool may_differ, GroupPlan& group) {
   const bool may_filter = group.kind != GroupKind::kAssigned && group.kind != GroupKind::kLite;
-  const size_t sql_filters = Pick(draws, "group: conditions", number, {0, 0, 0, 1, 2});
+  const size_t sql_filters =
+      Pick(draws, "group: conditions", number, {0, 0, 0, 1, may_differ ? 2 : 1});
   group.uses_sql = may_filter && sql_filters > 0;
   group.filters.resize(group.uses_sql ? sql_filters : 0);
   for (Condition& filter : group.filters) {
@@ -23,7 +24,7 @@ void DrawFilters(sim::Draws& draws, uint64_t number, GroupPlan& group) {
   }
   const bool wants_tag = draws.Chance("group: wants a tag", number, 1, 3) && may_filter;
   if (!group.uses_sql) group.filters = {kTagFilters.at(wants_tag ? 1 : 0)};
-  if (!group.has_known_filters()) return;
+  if (!group.has_known_filters() || !may_differ) return;
 
   const uint64_t change = draws.Draw("group: second release", number, 8);
   if (change >= 6 && !group.uses_sql) {
@@ -141,7 +142,7 @@ GroupPlan DrawGroup(sim::Draws& draws, uint64_t number, const GroupChoices& choi
   // POP-9: the broker pops a FIFO topic in order, and the members have to handle it so.
   group.is_ordered |= reads_fifo_topic && group.kind == kPop && !group.reads_light_queues;
   group.members = Pick(draws, "group: members", number, {1, 2});
-  DrawFilters(draws, number, group);
+  DrawFilters(draws, number, choices.may_differ, group);
   group.handling = milliseconds(Pick(draws, "group: handling", number, {0, 2, 20, 300}));
   group.failing_one_in = Pick(draws, "group: failing listeners", number, {0, 50, 5});
   group.max_reconsume = Pick(draws, "group: tries", number, {-1, -1, 1, 2});

@@ -95,6 +95,7 @@ struct GroupChoices {
   bool has_proxies = false;
   bool is_plain = false;      // It needs no setting at the brokers, and no timer of theirs.
   bool may_broadcast = true;  // Else it has to have offsets in the queues of any topic.
+  bool may_differ = true;     // Else its members have one filter.
 };
 
 GroupPlan DrawGroup(sim::Draws& draws, uint64_t number, const GroupChoices& choices);

@@ -1,4 +1,4 @@
-// One client calls a proxy under names of its own, and checks each response in full. SWARM-45.
+// One client calls a proxy under names of its own, and checks each response in full. TOUR-4.
 #include "client/admin/admin.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/workloads/grpc_calls.h"
@@ -27,17 +27,16 @@ Result<void> Same(std::string_view what, const T& got, const U& wanted) {
   }
 }
 
-// One attempt. Each step builds on the topics and consumer groups of the earlier ones.
+// Each step builds on the topics and consumer groups of the earlier ones.
 class ProxyTour {
  public:
   ProxyTour(Context& ctx, Scene& scene, runtime::Runtime& runtime, const proxy::ProxyConfig& config,
-            uint64_t choices, int attempt)
+            uint64_t choices)
       : ctx_(ctx),
         scene_(scene),
         runtime_(runtime),
         config_(config),
         choices_(choices),
-        name_(fmt::format("tour{}", attempt)),
         proxy_(Choose(2)),
         master_(scene.cluster.broker_at(Choose(2))),
         relay_{master_.name, HasTls(runtime) ? master_.address : scene.proxies->address(proxy_)},
@@ -306,7 +305,8 @@ class ProxyTour {
   runtime::Runtime& runtime_;
   const proxy::ProxyConfig& config_;
   uint64_t choices_;
-  const std::string name_;  // of its client, its first consumer group and that group's topic
+  const std::string name_ =
+      "tour";  // of its client, its first consumer group and that group's topic
   const size_t proxy_;
   const BrokerAt master_;  // It has that topic.
   const BrokerAt relay_;   // that broker through the proxy, unless its certificate is self-made
@@ -318,29 +318,17 @@ class ProxyTour {
 
 }  // namespace
 
-// All attempts make the same choices, so a wrong response fails each of them.
 void Workload::CheckProxy(Context& ctx) {
-  if (!scene_.proxies.has_value()) return;
-  constexpr int kAttempts = 8;
   const uint64_t choices = sim_.draws().Draw("tour: choices", sim::kNoObject, UINT64_MAX);
-  const sim::NetworkOptions weather = sim_.network().options();
-  sim_.network().SetOptions({});
   const auto main = [&](Context& own, runtime::Runtime& runtime) {
-    for (int attempt = 1; attempt <= kAttempts; ++attempt) {
-      Context limited = own.WithTimeout(seconds(25));
-      const Result<void> done =
-          ProxyTour(limited, scene_, runtime, proxy_config_, choices, attempt).Run();
-      if (done.has_value()) return;
-      const std::string fault = "a proxy's client fails: " + done.error().ToString();
-      RMQ_LOG(runtime.log(), kInfo, "swarm", "{}", fault);
-      if (attempt == kAttempts) return scene_.oracle.Report("I20", fault);
-      static_cast<void>(own.SleepFor(attempt * seconds(5)));
-    }
+    Context limited = own.WithTimeout(seconds(25));
+    const Result<void> done = ProxyTour(limited, scene_, runtime, proxy_config_, choices).Run();
+    if (!done.has_value())
+      scene_.oracle.Report("I20", "a proxy's client fails: " + done.error().ToString());
   };
   const sim::Process& process = sim_.Start(sim_.AddMachine("tourist"), "tour", main);
   while (process.alive() && ctx.SleepFor(milliseconds(500)).has_value()) {
   }
-  sim_.network().SetOptions(weather);
 }
 
 }  // namespace rmq::simtest

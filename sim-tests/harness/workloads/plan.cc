@@ -52,10 +52,11 @@ std::vector<std::string> Plan::GroupNames() const {
 
 Plan DrawPlan(sim::Draws& draws, const PlanChoices& choices) {
   Plan plan;
-  plan.is_set_up = (draws.Chance("workload: set up", sim::kNoObject, 4, 5) || choices.grows) &&
+  plan.is_set_up = (draws.Chance("workload: set up", sim::kNoObject, 4, 5) || choices.grows ||
+                    choices.is_strict || choices.is_tour) &&
                    choices.may_use_clocks;
-  plan.has_proxies =
-      Pick(draws, "cluster: proxies", {false, true}) && plan.is_set_up && kBuildHasProxies;
+  plan.has_proxies = (Pick(draws, "cluster: proxies", {false, true}) || choices.is_tour) &&
+                     plan.is_set_up && !choices.has_mistakes && kBuildHasProxies;
   plan.header_type =
       Pick(draws, "workload: headers", {wire::HeaderType::kJson, wire::HeaderType::kRocketmq});
   const uint64_t topics = Pick(draws, "workload: topics", {1, 2, 2, 3, 3, 4});
@@ -66,8 +67,14 @@ Plan DrawPlan(sim::Draws& draws, const PlanChoices& choices) {
   for (TopicPlan& topic : plan.topics) {
     // To create a topic again would undo the drain of a broker.
     if (choices.grows) topic.is_deleted = topic.loses_permissions = topic.gets_byte_limits = false;
+    if (choices.is_strict) {
+      topic.is_deleted = topic.is_purged = false;
+      topic.reserve_time = topic.lite_expiration = {};
+    }
+    if (choices.has_mistakes) topic.loses_permissions = topic.gets_byte_limits = false;
   }
-  if (choices.has_old_store) plan.topics.front() = {.name = plan.topics.front().name};
+  if (choices.has_old_store || choices.has_mistakes)
+    plan.topics.front() = {.name = plan.topics.front().name};
   const uint64_t groups = 1 + draws.Draw("workload: groups", sim::kNoObject, kMostConsumerGroups);
   for (uint64_t i = 0; i < groups; ++i) {
     // No drain can see the offsets of a member that broadcasts.
@@ -75,7 +82,10 @@ Plan DrawPlan(sim::Draws& draws, const PlanChoices& choices) {
                                     {.topics = plan.topics,
                                      .has_proxies = plan.has_proxies,
                                      .is_plain = !plan.is_set_up,
-                                     .may_broadcast = !choices.grows}));
+                                     .may_broadcast = !choices.grows && !choices.has_mistakes,
+                                     .may_differ = !choices.is_strict}));
+    // The Model, which knows the last attempt of a popped message, sees nothing of the mistakes.
+    if (choices.has_mistakes) plan.groups.back().max_reconsume = -1;
     // A drain waits for messages that no group reads.
     if (choices.grows && i == 0) plan.groups.back().topics = plan.TopicNames();
     if (!choices.may_use_clocks) plan.groups.back().failing_one_in = 0;
@@ -94,6 +104,8 @@ Plan DrawPlan(sim::Draws& draws, const PlanChoices& choices) {
     plan.producers.send_pause *= 10;   // Such a run takes minutes.
     plan.producers.longest_wait *= 4;  // A drain moves the timers that wait for over 60 s.
   }
+  if (choices.is_strict) plan.producers.send_pause *= 2;  // Its faults take longer.
+  if (choices.has_mistakes) plan.producers.send_pause *= 2;
   return plan;
 }
 

@@ -42,6 +42,9 @@ struct PlanChoices {
   bool may_wait_long = true;   // See DrawProducers.
   bool grows = false;          // SWARM-80
   bool has_old_store = false;  // It has the first topic, without attributes.
+  bool is_strict = false;      // SWARM-101
+  bool has_mistakes = false;   // SWARM-91
+  bool is_tour = false;        // TOUR-1
 };
 
 Plan DrawPlan(sim::Draws& draws, const PlanChoices& choices);

@@ -216,6 +216,12 @@ void Producers::CheckWaitingMessages(Context& ctx, nanoseconds at_most) {
   });
 }
 
+void Producers::AnswerChecks(Context& ctx, client::ClientInstance& client) {
+  Clients clients = Open(client, {}, std::nullopt);
+  (void)ctx.SleepUntil(kNever);
+  clients.Close(ctx);
+}
+
 void Producers::CheckFarTimers(Context& ctx, nanoseconds at_most) {
   bool has_far_timer = false;
   for (int i = 0; i < cluster_.broker_count(); ++i) has_far_timer |= HasFarTimerAt(i);

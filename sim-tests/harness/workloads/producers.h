@@ -45,6 +45,8 @@ class Producers {
   // answers checks, resumes the transactions that were given up, and sets wrong clocks ahead.
   // REQUIRES: no producer runs.
   void CheckWaitingMessages(Context& ctx, nanoseconds at_most);
+  // Answers the brokers' checks of transactions until `ctx` ends.
+  void AnswerChecks(Context& ctx, client::ClientInstance& client);
   // The last check of a run: sets the brokers' clocks ahead until the far timers come. ORACLE-82.
   void CheckFarTimers(Context& ctx, nanoseconds at_most);
   [[nodiscard]] bool HasFarTimerAt(int broker) const { return waiting_.HasFarTimerAt(broker); }

@@ -5,9 +5,8 @@
 namespace rmq::simtest {
 
 std::span<const RequestScript> RequestScripts() {
-  using enum RequestScript::Needs;
   static constexpr auto kScripts = std::to_array<RequestScript>({
-      {"sends (BROKER-2 to BROKER-7, BROKER-62, BROKER-95)", kNothing, R"(
+      {"sends (BROKER-2 to BROKER-7, BROKER-62, BROKER-95)", R"(
 topic
 send topic=x*128 -> INVALID_PARAMETER
 send topic=x*127 -> TOPIC_NOT_EXIST
@@ -39,7 +38,7 @@ config topic=$U within=1000 -> SUCCESS has="topicSysFlag":1
 register bodyCrc32=1 body=a -> SYSTEM_ERROR
 register body={"topicConfigSerializeWrapper":{"topicConfigTable":{"a":{"topicName":"a"}}}} -> SYSTEM_ERROR
 )"},
-      {"switches (BROKER-1, BROKER-10, BROKER-80, BROKER-94, BROKER-96, BROKER-99)", kNothing, R"(
+      {"switches (BROKER-1, BROKER-10, BROKER-80, BROKER-94, BROKER-96, BROKER-99)", R"(
 topic
 topic topic=$U order=true
 group
@@ -81,7 +80,7 @@ set startAcceptSendRequestTimeStamp=9000000000000
 send -> SYSTEM_ERROR
 reply -> SYSTEM_ERROR
 )"},
-      {"pulls (BROKER-10 to BROKER-12, BROKER-16, BROKER-21, BROKER-32 to BROKER-36)", kNothing, R"(
+      {"pulls (BROKER-10 to BROKER-12, BROKER-16, BROKER-21, BROKER-32 to BROKER-36)", R"(
 topic
 group with="consumeBroadcastEnable":false
 send TAGS=A
@@ -119,7 +118,7 @@ forbid
 pull sysFlag=0 -> NO_PERMISSION
 pop -> NO_PERMISSION
 )"},
-      {"assignments (BROKER-98, POP-16)", kNothing, R"(
+      {"assignments (BROKER-98, POP-16)", R"(
 topic queues=4
 group
 assign -> SUCCESS got=
@@ -148,7 +147,7 @@ assign topic=%RETRY%$G -> SUCCESS got=PULL0
 leave clientId=d
 members -> SUCCESS has=["c","e"]
 )"},
-      {"pops (POP-4, POP-10, POP-11, POP-23)", kNothing, R"(
+      {"pops (POP-4, POP-10, POP-11, POP-23)", R"(
 topic
 group
 send
@@ -183,7 +182,7 @@ pop -> SUCCESS got=b
 acks bits=Bg== -> NO_MESSAGE
 offset -> SUCCESS offset=2
 )"},
-      {"requests that wait (BROKER-10, BROKER-15, POP-5, POP-9, POP-15, POP-28)", kNothing, R"(
+      {"requests that wait (BROKER-10, BROKER-15, POP-5, POP-9, POP-15, POP-28)", R"(
 topic
 group
 pull sysFlag=6 suspendTimeoutMillis=9000 held=1 -> SUCCESS got=a
@@ -208,7 +207,7 @@ pull queueId=1 sysFlag=6 suspendTimeoutMillis=9000 held=2 -> SUBSCRIPTION_GROUP_
 ungroup
 send queueId=1
 )"},
-      {"repeated sends (DEDUP-1, DEDUP-3, DEDUP-7, DEDUP-8)", kNothing, R"(
+      {"repeated sends (DEDUP-1, DEDUP-3, DEDUP-7, DEDUP-8)", R"(
 topic attributes=+dedup.window=60s
 send KEYS=$T P=1 -> SUCCESS transactionId=$key msgId=$first
 send KEYS=$T P=1 UNIQ_KEY=$key queueId=1 -> SUCCESS queueId=0 msgId=$first
@@ -222,7 +221,7 @@ send KEYS=$T UNIQ_KEY= records=1 -> SUCCESS queueOffset=6
 purge
 send KEYS=$T P=1 UNIQ_KEY=$key -> SUCCESS queueOffset=7
 )"},
-      {"priorities and starts (BROKER-20, BROKER-93, POP-4, POP-6, POP-26)", kTwoBrokers, R"(
+      {"priorities and starts (BROKER-20, BROKER-93, POP-4, POP-6, POP-26)", R"(
 topic attributes=+message.type=PRIORITY queues=3
 topic topic=$U
 topic topic=$U at=other
@@ -243,8 +242,9 @@ offset topic=$U consumerGroup=$H setZeroIfNotFound=true -> QUERY_NOT_FOUND
 offset topic=$U setZeroIfNotFound=true -> SUCCESS offset=0
 pop topic=$U initMode=1 maxMsgNums=1 -> SUCCESS got=a
 pop topic=$U initMode=1 consumerGroup=$H queueId=-2 -> SUCCESS got=c
-)"},
-      {"retries (BROKER-13, BROKER-14, POP-20)", kNothing, R"(
+)",
+       /*calls_other_broker=*/true},
+      {"retries (BROKER-13, BROKER-14, POP-20)", R"(
 topic
 group with="retryMaxTimes":2
 send topic=%RETRY%$G reconsumeTimes=2 RETRY_TOPIC=$T TIMER_DELAY_SEC=9 TRAN_MSG=true
@@ -268,7 +268,7 @@ group with="retryQueueNums":0
 back delayLevel=-1
 pull topic=%DLQ%$G queueOffset=3 -> PULL_NOT_FOUND
 )"},
-      {"retry policies (BROKER-18)", kGoodClocks, R"(
+      {"retry policies (BROKER-18)", R"(
 topic
 group with="groupRetryPolicy":{"customizedRetryPolicy":{"next":[9000,9000,0,2000]}}
 send
@@ -280,7 +280,7 @@ group with="groupRetryPolicy":{"type":"EXPONENTIAL","exponentialRetryPolicy":{"i
 back
 pull topic=%RETRY%$G queueOffset=2 after=1900 -> SUCCESS times=3
 )"},
-      {"the retry topics of Apache's POP (POP-17, POP-21)", kNothing, R"(
+      {"the retry topics of Apache's POP (POP-17, POP-21)", R"(
 topic
 group
 topic topic=%RETRY%$G_$T queues=1
@@ -295,7 +295,7 @@ pull sysFlag=0 -> PULL_NOT_FOUND
 offset topic=%RETRY%$G_$T within=21000 -> SUCCESS offset=3
 pull topic=%RETRY%$G -> SUCCESS got=ac RETRY_TOPIC=$T
 )"},
-      {"timers (BROKER-5, BROKER-75, BROKER-77)", kGoodClocks, R"(
+      {"timers (BROKER-5, BROKER-75, BROKER-77)", R"(
 topic
 topic topic=$U
 topic at=other
@@ -318,7 +318,7 @@ set recallMessageEnable=true
 pull after=2000 within=2700 -> SUCCESS got=ab
 recall recallHandle=$kept -> ILLEGAL_OPERATION
 )"},
-      {"transactions (BROKER-80 to BROKER-82, BROKER-108)", kNothing, R"(
+      {"transactions (BROKER-80 to BROKER-82, BROKER-108)", R"(
 topic
 send TRAN_MSG=true producerGroup=$separator -> MESSAGE_ILLEGAL
 send -> SUCCESS place=$plain
@@ -339,7 +339,7 @@ end tranStateTableOffset=$queueOffset msgId=$transactionId commitOrRollback=8
 pull -> SUCCESS got=ab maxOffset=2 PGROUP=
 send TRAN_MSG=true sysFlag=8 MIN_OFFSET=0 body=d -> SUCCESS queueOffset=2
 )"},
-      {"lite subscriptions (LITE-2 to LITE-7)", kNothing, R"(
+      {"lite subscriptions (LITE-2 to LITE-7)", R"(
 topic attributes=+message.type=LITE
 group with="attributes":{"+lite.bind.topic":"$T","+lite.sub.client.quota":"2","+lite.sub.reset.offset.unsubscribe":"true"}
 send __LITE_TOPIC=a/b -> MESSAGE_ILLEGAL
@@ -374,7 +374,7 @@ group with="consumeEnable":false
 lite -> ILLEGAL_OPERATION
 lite do=COMPLETE_REMOVE
 )"},
-      {"exclusive lite topics (LITE-3, LITE-5, LITE-7, LITE-20)", kNothing, R"(
+      {"exclusive lite topics (LITE-3, LITE-5, LITE-7, LITE-20)", R"(
 topic attributes=+message.type=LITE
 group with="attributes":{"+lite.bind.topic":"$T","+lite.sub.model":"Exclusive","+lite.sub.reset.offset.exclusive":"true"}
 group consumerGroup=$H with="attributes":{"+lite.bind.topic":"$T","+lite.sub.wildcard":"true"}

@@ -1,6 +1,6 @@
 // A script is a series of requests under names of its own, each with the exact response that the
 // spec gives. Scripts cover the refusals, the limits and the rare options of applications.
-// SWARM-23.
+// TOUR-3.
 #pragma once
 
 #include <span>
@@ -27,18 +27,15 @@ namespace rmq::simtest {
 // arrow an unknown `$name` takes the value. $T and $U are new topics, $G and $H new consumer
 // groups, and $id is a new message id. The value `x*N` stands for N letters.
 struct RequestScript {
-  // kTwoBrokers: they have good clocks, and may call each other.
-  enum class Needs : uint8_t { kNothing, kGoodClocks, kTwoBrokers };
-
   std::string_view subject;
-  Needs needs = Needs::kNothing;
   std::string_view steps;
+  bool calls_other_broker = false;
 };
 
 std::span<const RequestScript> RequestScripts();
 
-// Runs a few scripts, and reports one that fails at each attempt (ORACLE-84).
-// REQUIRES: the cluster is healed, and the producers have stopped.
+// Runs each script, and reports those that fail (ORACLE-84).
+// REQUIRES: the cluster has no faults, and the producers have stopped.
 void RunRequestScripts(Context& ctx, Scene& scene);
 
 }  // namespace rmq::simtest

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/model/lease_rule.h"
-#include "harness/retry.h"
 #include "harness/workloads/request_scripts.h"
 #include "runtime/gate.h"
 #include "wire/assignment.h"
@@ -19,7 +18,6 @@ namespace {
 
 using ScriptFields = std::map<std::string, std::string>;
 
-constexpr int kScriptsOfARun = 2;
 constexpr milliseconds kTimeToBeHeld{100};
 constexpr milliseconds kPauseOfRepeatedStep{500};
 
@@ -283,41 +281,24 @@ class ScriptRunner {
   std::string former_settings_;                 // of those that it has changed
 };
 
-bool SuitsScript(Cluster& cluster, const RequestScript& script) {
-  using enum RequestScript::Needs;
-  // A broker with access control refuses the calls of one without it.
-  if (script.needs == kTwoBrokers && cluster.options().open_broker.has_value()) return false;
-  return script.needs == kNothing || cluster.sim().clocks_are_good();
-}
-
 }  // namespace
 
 void RunRequestScripts(Context& ctx, Scene& scene) {
   sim::Simulation& sim = scene.cluster.sim();
-  // On a faulty network a long script would rarely reach its end.
-  const sim::NetworkOptions weather = sim.network().options();
-  sim.network().SetOptions({});
   const auto client = MakeAdminClient(scene.cluster, sim.runtime(), "scripts");
-  const std::span<const RequestScript> scripts = RequestScripts();
   int serial = 0;
-  for (int i = 0; i < kScriptsOfARun; ++i) {
-    const RequestScript& script = scripts[sim.draws().Draw("script: which", i, scripts.size())];
-    const auto broker =
-        static_cast<int>(sim.draws().Draw("script: broker", i, scene.cluster.broker_count()));
-    if (!SuitsScript(scene.cluster, script)) continue;
-    const Result<void> done = WithRetries(ctx, [&] {
-      Result<void> outcome = ScriptRunner(ctx, scene, *client, broker, serial).Run(script.steps);
-      RMQ_LOG(sim.runtime().log(), kInfo, "swarm", "the script of {}: {}", script.subject,
-              outcome.has_value() ? "done" : outcome.error().ToString());
-      return outcome;
-    });
+  for (const RequestScript& script : RequestScripts()) {
+    // A broker with access control refuses the calls of one without it.
+    if (script.calls_other_broker && scene.cluster.options().open_broker.has_value()) continue;
+    const auto broker = static_cast<int>(
+        sim.draws().Draw("script: broker", sim::kNoObject, scene.cluster.broker_count()));
+    const Result<void> done = ScriptRunner(ctx, scene, *client, broker, serial).Run(script.steps);
     if (done.has_value()) continue;
     scene.oracle.Report("I20",
                         fmt::format("{} fails the script of {}: {}", Cluster::BrokerName(broker),
                                     script.subject, done.error().message()));
   }
   client->Close(ctx);
-  sim.network().SetOptions(weather);
 }
 
 }  // namespace rmq::simtest

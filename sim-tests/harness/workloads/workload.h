@@ -36,7 +36,7 @@ class Workload {
   // Producers finish what they are sending and end. Those that don't in time are I15.
   void StopProducers(Context& ctx, nanoseconds at_most) { StopKind(ctx, true, at_most); }
   void StopConsumers(Context& ctx, nanoseconds at_most);
-  // ORACLE-66. REQUIRES: kBuildHasProxies, and the clients have stopped.
+  // ORACLE-66. REQUIRES: the plan has proxies, and the clients have stopped.
   void CheckProxy(Context& ctx);
   void StopProxies(Context& ctx);
   // Ends all clients at once.
