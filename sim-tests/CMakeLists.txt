@@ -50,7 +50,7 @@ protobuf_generate(TARGET rmq_run_record_format)
 target_include_directories(rmq_run_record_format SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(rmq_run_record_format PUBLIC protobuf::libprotobuf-lite)
 rmq_library(NAME replay
-  SRCS explore/excuse_tally.cc explore/explorer.cc explore/mark_counts.cc
+  SRCS explore/excuse_tally.cc explore/explorer.cc explore/mark_counts.cc explore/mark_cover.cc
     replay/commands.cc replay/no_return.cc replay/outcome.cc replay/run_record.cc replay/shrink.cc
     replay/trial.cc replay/twin.cc
   DEPS rmq::rigs PRIVATE rmq::explain rmq::real rmq::recorder rmq_run_record_format)
@@ -96,6 +96,7 @@ rmq_test(NAME cluster_test SHARDS 4
     crashpoints/crashpoints_test.cc
     explain/explain_test.cc
     explore/excuse_tally_test.cc explore/explorer_test.cc explore/mark_counts_test.cc
+    explore/mark_cover_test.cc
     replay/corpus_test.cc replay/outcome_test.cc replay/replay_test.cc replay/twin_test.cc
     serve/application_faults_test.cc serve/request_watch_test.cc serve/served_run_test.cc
   DEPS rmq::crashpoints rmq::history rmq::serve OpenSSL::Crypto)

@@ -66,6 +66,7 @@ It exits with COMMAND's code unless that is 0, and with 3 if a limit has ended t
   --stop-at-first  stops at the first failure
   --save DIR       saves each failing run as DIR/seed-N.script
   --marks          counts how many seeds reach each mark in the code
+  --cover          names a few cheap seeds that together reach each mark that the hunt reaches
   --list           prints the seeds, and runs none
   --policy NAME    as for `run`
   --json FILE      writes the results as JSON

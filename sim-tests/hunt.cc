@@ -37,6 +37,7 @@ struct Line {
   uint64_t faults = 0;
   int64_t cpu_us = 0;
   ExcuseCounts excuses{};
+  MarkSet marks;
   char cause[200] = {};  // of a red one; ends with 0. A pipe takes up to 4096 bytes as a whole.
 };
 
@@ -44,7 +45,8 @@ void Tell(int pipe, const Line& line) {
   if (::write(pipe, &line, sizeof line) != sizeof line) ::_exit(0);
 }
 
-void RunAndTell(int pipe, const HuntOptions& hunt, uint64_t seed) {
+void RunAndTell(int pipe, const HuntOptions& hunt, MarkCounts& marks, uint64_t seed) {
+  marks.BeginRun();
   Tell(pipe, {.seed = seed});
   const int64_t began = CpuMicroseconds();
   const SwarmReport report = hunt.world({.seed = seed, .policy = hunt.policy});
@@ -63,7 +65,8 @@ void RunAndTell(int pipe, const HuntOptions& hunt, uint64_t seed) {
             .events = report.run.steps,
             .faults = static_cast<uint64_t>(report.fault_count),
             .cpu_us = CpuMicroseconds() - began,
-            .excuses = report.excuses};
+            .excuses = report.excuses,
+            .marks = marks.reached()};
   if (line.red) CauseOf(report.violations.front()).copy(line.cause, sizeof line.cause - 1);
   Tell(pipe, line);
 }
@@ -91,6 +94,8 @@ class Hunter {
     for (uint64_t job = 0; job < jobs_; ++job) workers_.push_back(StartWorker(job));
     while (Wait()) PrintProgress();
     if (options_.marks) PrintMarks();
+    for (const MarkCover::Run& run : cover_.Choose())
+      fmt::print("cover: {} adds {} marks\n", run.seed, run.marks.count());
     PrintSums();
     PutSums(results);
     const bool all = finished_ == seed_count_ || (TimeIsUp() && finished_ > 0);
@@ -127,8 +132,7 @@ class Hunter {
       for (const Worker& other : workers_) ::close(other.pipe);
       ::close(ends[0]);
       for (uint64_t i = from; i < seed_count_ && !TimeIsUp(); i += jobs_) {
-        marks_.BeginRun();
-        RunAndTell(ends[1], options_, SeedOf(i));
+        RunAndTell(ends[1], options_, marks_, SeedOf(i));
       }
       ::_exit(0);
     }
@@ -186,7 +190,9 @@ class Hunter {
     events_ += line.events;
     faults_ += line.faults;
     cpu_us_ += line.cpu_us;
-    ++seeds_by_world_[WorldOfSeed(line.seed).name];
+    cpu_us_by_world_[WorldOfSeed(line.seed).name].push_back(line.cpu_us);
+    if (options_.cover && !line.red)
+      cover_.Add({.seed = line.seed, .cost = line.events, .marks = line.marks});
     if (IsSwarmSeed(line.seed)) excuses_.Add(line.excuses, line.acked, line.excused);
     if (line.idle) {
       fmt::print("seed {} had {} messages acknowledged and {} faults\n", line.seed, line.acked,
@@ -247,8 +253,10 @@ class Hunter {
     const double cpu = static_cast<double>(std::max<int64_t>(cpu_us_, 1)) / 1e6;
     fmt::print("{} seeds from {}: {} with a violation, {} without acked messages or faults\n",
                finished_, options_.first, red_, idle_);
-    if (options_.has_all_worlds) {
-      for (const auto& [world, count] : seeds_by_world_) fmt::print("{}: {} seeds\n", world, count);
+    for (auto [world, times] : cpu_us_by_world_) {
+      std::ranges::sort(times);
+      fmt::print("{}: {} seeds, {} ms of CPU in the median\n", world, times.size(),
+                 times[times.size() / 2] / 1000);
     }
     fmt::print("in all: {} acknowledged messages, {} faults, {} events\n", acked_, faults_,
                events_);
@@ -291,12 +299,13 @@ class Hunter {
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   double next_progress_ = 0;
   MarkCounts marks_;
+  MarkCover cover_;
   std::vector<Worker> workers_;
   uint64_t finished_ = 0;
   uint64_t red_ = 0;
   uint64_t first_red_ = 0;
   std::map<std::string, std::vector<uint64_t>> seeds_by_cause_;
-  std::map<std::string_view, uint64_t> seeds_by_world_;
+  std::map<std::string_view, std::vector<int64_t>> cpu_us_by_world_;  // of each seed
   uint64_t idle_ = 0;
   uint64_t acked_ = 0;
   uint64_t events_ = 0;

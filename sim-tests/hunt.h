@@ -30,6 +30,7 @@ struct HuntOptions {
   bool stop_at_first = false;             // finding
   std::string scripts;                    // a directory for a script of each red seed; empty: none
   bool marks = false;                     // prints how many seeds have reached each
+  bool cover = false;                     // prints cheap seeds that reach all those marks
 };
 
 // Prints the violations of each red seed, with the command that shrinks it, how far it is now and

@@ -216,6 +216,7 @@ int HuntIn(HuntOptions options, Arguments& arguments, Results& results) {
   options.has_all_worlds &= IsSwarmSeed(options.first);
   options.policy = TakePolicy(arguments, !options.scripts.empty());
   options.marks = arguments.Take("marks").has_value();
+  options.cover = arguments.Take("cover").has_value();
   const bool only_lists = arguments.Take("list").has_value();
   if (only_lists && options.minutes > 0) arguments.Refuse("list", "needs --seeds, not --minutes");
   if (!arguments.wrong().empty()) return Refuse(arguments);

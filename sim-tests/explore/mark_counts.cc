@@ -19,7 +19,7 @@ MarkCounts::MarkCounts() {
                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   RMQ_ASSERT(memory != MAP_FAILED);
   shared_ = {static_cast<Shared*>(memory), names_.size()};  // All zeros.
-  reached_.resize(names_.size());
+  RMQ_ASSERT(names_.size() <= reached_.size());
 }
 
 MarkCounts::~MarkCounts() {
@@ -28,7 +28,7 @@ MarkCounts::~MarkCounts() {
 }
 
 void MarkCounts::BeginRun() {
-  reached_.assign(names_.size(), false);
+  reached_.reset();
   mark_watcher = this;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/marks.h"
+#include "explore/mark_cover.h"
 #include "results.h"
 
 namespace rmq::simtest {
@@ -31,6 +32,8 @@ class MarkCounts final : public MarkWatcher {
   News Add(const Mark& mark, int64_t value);
   uint64_t RunsOf(const Mark& mark) const { return shared_[IndexOf(mark)].runs; }
 
+  [[nodiscard]] const MarkSet& reached() const { return reached_; }
+
   struct Count {
     std::string_view name;
     uint64_t runs = 0;
@@ -51,7 +54,7 @@ class MarkCounts final : public MarkWatcher {
   std::vector<std::string_view> names_;  // sorted
   std::vector<size_t> index_of_mark_;    // in names_, for each of AllMarks()
   std::span<Shared> shared_;             // as names_
-  std::vector<bool> reached_;            // by the present run
+  MarkSet reached_;                      // by the present run
 };
 
 void PutMarks(const std::vector<MarkCounts::Count>& marks, Results& results);

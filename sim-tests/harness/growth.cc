@@ -105,7 +105,7 @@ Growth::Growth(Cluster& cluster, Workload& workload)
       administration_(workload.scene(), &faults_.present()),
       operator_(workload.scene()) {}
 
-int Growth::Run(Context& ctx) {
+void Growth::Run(Context& ctx) {
   runtime::Executor& executor = ctx.executor();
   runtime::Gate lasting;
   runtime::Gate storm;
@@ -159,7 +159,6 @@ int Growth::Run(Context& ctx) {
   lasting.Close(ctx);
   client_->Close(ctx);
   cluster_.StopAll(ctx, kGrowthStepTimeout);
-  return faults_.count();
 }
 
 bool Growth::Insist(Context& ctx, const std::string& what,

@@ -22,8 +22,7 @@ class Growth {
   // Both outlive it.
   Growth(Cluster& cluster, Workload& workload);
 
-  // Returns the number of faults.
-  int Run(Context& ctx);
+  void Run(Context& ctx);
 
  private:
   bool Grow(Context& ctx);

@@ -529,8 +529,6 @@ void SimConnection::PowerLost(int side) {
 }
 
 void SimConnection::Break() {
-  Tick& last_fault = pipes_[0].link->last_fault;
-  last_fault = std::max(last_fault, network_.scheduler().now());
   MarkReset(0);
   MarkReset(1);
 }

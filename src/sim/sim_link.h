@@ -74,7 +74,6 @@ struct Link {
   uint32_t loss_one_in = 0;
   int partitions = 0;  // that cut it
   Tick clogged_until;
-  Tick last_fault;  // The end of a partition, clog or broken connection. Silence never ends.
   Tick busy_until;  // sending what was sent before, under a limit of bytes per second
 
   bool Carries(Tick now) const { return partitions == 0 && now >= clogged_until && to->up(); }
