@@ -39,7 +39,7 @@ inline constexpr auto kInvariants = std::to_array<Invariant>({
     {"I18", "clock-independence", "No wall clock decides about data.", "spec/sim/twins.md"},
     {"I19", "access-control", "No client acts or reads without permission."},
     {"I20", "robustness", "No input crashes a server, and its responses make sense."},
-    {"I21", "known-causes", "Each error, repair, election and refusal has a cause."},
+    {"I21", "known-causes", "Each error, drop and repair has a cause."},
     {"ORACLE-6", "aborted read", "A message whose send has failed appears nowhere."},
 });
 
