@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "store/log/log_scanner.h"
 #include "store/repair/unreadable.h"
 #include "wire/index_keys.h"
@@ -222,6 +223,7 @@ Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::st
     if (all || result.messages.size() == wanted) break;
     RMQ_REACHED("store: a query needs more candidates");
   }
+  RMQ_SIM_ASSERT(result.messages.size() <= wanted);
   std::ranges::reverse(result.messages);
   result.index_last_update = state_.index->last_update();
   return result;

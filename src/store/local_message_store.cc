@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/buggify.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "runtime/channel.h"
 #include "runtime/log_event.h"
 #include "runtime/replace_file.h"
@@ -195,6 +196,7 @@ Result<void> LocalMessageStore::TruncateTo(Context& ctx, CommitLogOffset end) {
     if (!truncated.has_value()) appender_.FailStore(truncated.error());
     appender_.LogWasCut();
   }
+  RMQ_SIM_ASSERT(!truncated.has_value() || state_.positions.written() == end);
   appender_.Resume();
   state_.published.NotifyAll();
   indexer_.LogWasCut();
@@ -400,6 +402,7 @@ Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic
 Result<void> LocalMessageStore::NoteDeletion(Context& ctx, std::string_view topic) {
   const CommitLogOffset formed = state_.hot.end();
   const Result<void> held = appender_.Hold(ctx);
+  RMQ_SIM_ASSERT(!held.has_value() || state_.positions.readable() == state_.hot.end());
   state_.deletions.Add(topic, held.has_value() ? state_.positions.readable() : formed);
   if (held.has_value()) appender_.Resume();
   Context finishing = ctx.WithoutEnd();

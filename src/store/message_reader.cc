@@ -292,6 +292,7 @@ std::optional<GetStatus> MessageReader::StatusOutside(const GetRequest& request,
   if (queue == nullptr) return GetStatus::kNoMatchedLogicQueue;
   result.min = state_.floors.MinOf(*queue);
   result.max = queue->max();
+  RMQ_SIM_ASSERT(result.min <= result.max);
   if (result.max.value == 0) return GetStatus::kNoMessageInQueue;
   if (request.from < result.min) {
     RMQ_REACHED("store: a reader is in front of its queue");
@@ -426,6 +427,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
   }
   collector.EndRun();
   RMQ_SIM_ASSERT(result.message_count <= std::max(request.max_count, 1));
+  RMQ_SIM_ASSERT(request.joined || std::ssize(result.messages) == result.message_count);
   RMQ_SIM_ASSERT(result.next_begin - request.from >= result.message_count + result.filtered_count);
   RMQ_SIM_ASSERT(
       result.total_bytes ==
@@ -561,6 +563,8 @@ Result<QueueOffset> MessageReader::OffsetByTime(Context& ctx, std::string_view t
     if (next.has_value()) first_behind = next->at;
     high = middle;
   }
+  RMQ_SIM_ASSERT(min <= low);
+  RMQ_SIM_ASSERT(low <= first_behind);
   // The offsets in [low, first_behind) have no time.
   if (boundary == TimeBoundary::kLower) return first_behind;
   return low == min ? QueueOffset{0} : low + -1;

@@ -36,6 +36,7 @@ Result<void> RecordReader::Load(Context* ctx, CommitLogOffset at, size_t size, B
   if (const Slice hot = state_.hot.View(at); !hot.empty() && hot.size() >= size && !misses) {
     const auto length = static_cast<size_t>(std::min<int64_t>(std::ssize(hot), readable));
     block = {.begin = at, .bytes = state_.hot.Read(at, length).value()};
+    RMQ_SIM_ASSERT(block.Holds(at, size));
     return {};
   }
   if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);

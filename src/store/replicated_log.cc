@@ -361,6 +361,7 @@ Result<void> ReplicatedLog::BeginAt(Context& ctx, CommitLogOffset at) {
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.log->PrepareFile(ctx, at)));
   state_.positions.ResetTo(at);
   state_.hot.Reset(at);
+  RMQ_SIM_ASSERT(begin() == at);
   return state_.queues->Expire(ctx, at);
 }
 
@@ -435,6 +436,7 @@ Result<void> ReplicatedLog::MoveQueueTo(Context& ctx, const wire::StoredMessage&
                             message.queue_id, queue->max().value));
   }
   while (queue->max() < offset) state_.queues->Append(queue, ConsumeQueueUnit::Hole());
+  RMQ_SIM_ASSERT(queue->next() == offset);
   return {};
 }
 

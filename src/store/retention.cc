@@ -191,6 +191,7 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
   state_.log->Expire(end);
   state_.queues->SetFronts(fronts, end);
   RMQ_ASSERT(state_.queues->log_begin() == state_.log->min_offset());
+  RMQ_SIM_ASSERT(state_.log->min_offset() == end);
   state_.damage.Keep(end, state_.positions.written());
   full_since_.erase(end + -state_.log->file_size());
   ++(is_forced ? state_.counters.forced_file_count : state_.counters.expired_file_count);

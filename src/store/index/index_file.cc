@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "store/files/failed_sync.h"
 #include "wire/checksum.h"
 
@@ -275,6 +276,7 @@ Result<void> IndexFile::Put(Context& ctx, uint32_t hash, CommitLogOffset offset,
   header_.end_offset = offset;
   header_.end_time = stored_at;
   header_.next_entry = number + 1;
+  RMQ_SIM_ASSERT(tail_.size() == (header_.next_entry - tail_begin_) * kEntrySize);
   return {};
 }
 
@@ -315,6 +317,8 @@ Result<void> IndexFile::WriteTail(Context& ctx) {
     RMQ_REACHED("store: index entries can't be written");
     return At(fmt::format("write entry {}", tail_begin_), std::move(written).error());
   }
+  // No entry was put during the write.
+  RMQ_SIM_ASSERT(tail_.size() == (header_.next_entry - tail_begin_) * kEntrySize);
   checksums_.Extend(pages_.size(), page_entries_ * kEntrySize, (tail_begin_ - 1) * kEntrySize,
                     tail_);
   tail_begin_ = header_.next_entry;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "runtime/log_event.h"
 #include "runtime/remove_file.h"
 #include "wire/index_keys.h"
@@ -153,6 +154,7 @@ Result<void> IndexService::Recover(Context& ctx, CommitLogOffset log_begin, Comm
       CountFrom(positions->log_begin) >= positions->index_file_count) {
     indexed_ = std::max(indexed_, positions->indexed);
   }
+  RMQ_SIM_ASSERT(indexed_ <= std::max(log_begin, log_end));
   return {};
 }
 
@@ -200,6 +202,7 @@ Result<void> IndexService::CutTo(Context& ctx, CommitLogOffset log_begin, Commit
     // Nothing of it is left: its messages follow those of the file before.
     RMQ_TRY(RemoveLast(ctx));
   }
+  RMQ_SIM_ASSERT(files_.empty() || files_.back()->header().end_offset < log_end);
   return {};
 }
 
@@ -341,6 +344,7 @@ Result<void> IndexService::Put(Context& ctx, const Keys& keys) {
       files_.back()->Prefetch(keys.keys[i + kLookAhead].hash);
     }
     RMQ_ASSERT(keys.keys[i].offset >= indexed_);  // The index follows the log.
+    RMQ_SIM_ASSERT(keys.keys[i].offset < keys.end);
     indexed_ = keys.keys[i].offset;
     Result<void> put = PutKey(ctx, keys.keys[i]);
     if (!put.has_value()) {
@@ -387,6 +391,7 @@ Result<void> IndexService::AddFile(Context& ctx) {
   RMQ_TRY(auto added, IndexFile::Create(ctx, name, std::move(file), options_.file, previous));
   RMQ_TRY(Noted(added->Sync(ctx), *added));
   RMQ_TRY(directory_->Sync(ctx));
+  RMQ_SIM_ASSERT(files_.empty() || files_.back()->name() < name);  // A start sorts them by name.
   files_.push_back(std::move(added));
   unfinished_name_.clear();
   return {};
@@ -485,6 +490,7 @@ Result<std::vector<CommitLogOffset>> IndexService::Find(Context& ctx, std::strin
     // Old files are asked rarely: one page of slots each would stay for ever.
     if (i < files_.size()) file.DropPages();
   }
+  RMQ_SIM_ASSERT(found.size() <= limit);
   return found;
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
 #include <optional>
 #include <ranges>
 #include <utility>
@@ -214,6 +215,9 @@ Result<void> CommitLog::MakeFile(Context& ctx, CommitLogOffset begin) {
 }
 
 Result<void> CommitLog::Write(Context& ctx, CommitLogOffset at, std::span<const Slice> slices) {
+  RMQ_SIM_ASSERT(std::transform_reduce(slices.begin(), slices.end(), int64_t{0}, std::plus(),
+                                       [](Slice slice) { return std::ssize(slice); }) <=
+                 SpaceLeft(at));
   RMQ_TRY(const auto file, FileOf(ctx, at));
   unsynced_.try_emplace(FileBegin(at), file);
   const auto position = static_cast<uint64_t>(at.value % file_size_);
@@ -376,6 +380,7 @@ Result<void> CommitLog::CutTail(Context& ctx, CommitLogOffset end) {
     }
     RMQ_TRY(Synced(directory_->Sync(ctx)));
   }
+  RMQ_SIM_ASSERT(unsynced_.empty() || unsynced_.rbegin()->first < end_of_files());
   if (end < begin_) begin_ = found_begin_ = CommitLogOffset{};
   if (!HasFile(end)) return CompleteLast(ctx);
   RMQ_TRY(const auto file, FileOf(ctx, end));

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "store/files/state_file_peek.h"
 #include "wire/json.h"
 
@@ -93,6 +94,9 @@ bool LogDamage::Add(Range range) {
     range.to = std::max(range.to, std::prev(behind)->to);
   }
   ranges_.insert(ranges_.erase(first, behind), std::move(range));
+  RMQ_SIM_ASSERT(std::ranges::adjacent_find(ranges_, [](const Range& one, const Range& next) {
+                   return one.to > next.from;
+                 }) == ranges_.end());
   changed_ = true;
   return true;
 }

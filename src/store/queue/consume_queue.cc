@@ -91,6 +91,7 @@ void ConsumeQueue::TruncateTo(QueueOffset max, CommitLogOffset last_offset) {
   written_ = std::min(written_, max);
   last_offset_ = last_offset;
   window_.CutTo(max);
+  RMQ_SIM_ASSERT(window_.end() == max_);
   if (floor.min >= max) floor = {.at = floor.at, .min = max};
   ++life_;
 }

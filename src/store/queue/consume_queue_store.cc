@@ -100,6 +100,7 @@ void ConsumeQueueStore::MakeExpired(const QueueRef& queue, QueueOffset end) {
   queue->Restart(end + -1);
   Append(queue, ConsumeQueueUnit::Hole());
   queue->Expire(end, CommitLogOffset{-1});
+  RMQ_SIM_ASSERT(queue->expired());
 }
 
 // --- checkpoints ---
@@ -291,6 +292,7 @@ void ConsumeQueueStore::SetFronts(const std::vector<Front>& fronts, CommitLogOff
   for (const Front& front : fronts) {
     ConsumeQueue& queue = *front.queue;
     if (queue.removed || front.min < queue.min()) continue;
+    RMQ_SIM_ASSERT(front.min <= queue.max());
     // What was its end may have a message by now.
     const bool unknown = front.position.value < 0 && front.min < queue.max();
     RMQ_SOMETIMES("store: an expired queue got a message meanwhile", unknown);
@@ -344,6 +346,7 @@ Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic
     ForgetQueue(queue);
     remover_.AddLeftover(queue->topic(), queue->queue_id());
   }
+  RMQ_SIM_ASSERT(QueuesOf(topic).empty());
   // New queues of the topic must not find the old files, so these go even if the call fails.
   Result<void> noted = note_deletion(ctx);
   // Without the note the deletion has failed, and a start has to bring the queues back.
@@ -456,6 +459,7 @@ Result<void> ConsumeQueueStore::RestoreEntry(Context& ctx, const QueueRef& queue
     if (queue->next() > queue->max() || queue->last_offset() > entry.offset) return {};
     while (queue->max() < at) Append(queue, ConsumeQueueUnit::Hole());
     Append(queue, entry);
+    RMQ_SIM_ASSERT(queue->window().At(at) == entry);
     return {};
   }
   if (at < queue->first()) RMQ_TRY(pages_.ExtendFront(ctx, queue, at));

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "store/files/failing_pages.h"
 #include "wire/checksum.h"
 #include "wire/message.h"
@@ -373,6 +374,7 @@ Result<void> QueuePages::WriteEntries(Context& ctx, const QueueRef& queue, Queue
                     fmt::format("{}: write entry {}", files_.PathOf(*queue, number), from.value)));
   }
   RMQ_ASSERT(queue->written() == from);  // A checksum takes each entry once.
+  RMQ_SIM_ASSERT(to <= queue->max());
   checksums_.Extend(queue, from, raw);
   if (const auto repaired = repaired_.find(KeyOfPage(*queue, from)); repaired != repaired_.end()) {
     const Bytes old = repaired->second.bytes;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/marks.h"
+#include "base/sim_assert.h"
 
 namespace rmq::store {
 namespace {
@@ -54,6 +55,7 @@ Result<QueueFront> FindFront(Context& ctx, QueuePages& pages, const QueuePages::
     }
     high = middle;
   }
+  RMQ_SIM_ASSERT(front.position.value < 0 || front.position >= log_begin);
   return front;
 }
 

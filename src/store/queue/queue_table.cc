@@ -77,6 +77,7 @@ QueueTable::Totals QueueTable::totals() const {
     for (const QueueRef& queue : topic->queues) {
       RMQ_ASSERT(!queue->removed);
       RMQ_ASSERT(queue->max() <= queue->next());
+      RMQ_SIM_ASSERT(!queue->dirty() || queue->window().end() == queue->max());
       RMQ_SIM_ASSERT(queue->min() <= queue->max());
       RMQ_SIM_ASSERT(queue->written() <= queue->max());
       totals.offset_sum += static_cast<uint64_t>(queue->max().value);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "runtime/log_event.h"
 #include "runtime/remove_file.h"
 #include "store/files/state_file_peek.h"
@@ -65,6 +66,7 @@ Result<void> Recovery::Run(Context& ctx) {
   RMQ_TRY(settled);
   RMQ_ASSERT(state_.positions.synced() == end_);  // Units are derived from durable messages alone.
   RMQ_ASSERT(state_.hot.end() == end_);
+  RMQ_SIM_ASSERT(state_.positions.readable() == end_);
   QueueReplay replay(state_, {.end = end_,
                               .rewritten_from = rewritten_from_,
                               .scan = scan_options(),
@@ -78,6 +80,11 @@ Result<void> Recovery::Run(Context& ctx) {
   if (!replayed) RMQ_TRY(RebuildQueues(ctx, replay));
   replay.SkipLostOffsets(unwritten_);
   RMQ_TRY(state_.queues->Expire(ctx, state_.log->min_offset()));
+  RMQ_SIM_ASSERT(state_.queues->log_begin() >= state_.log->min_offset());
+  RMQ_SIM_ASSERT(std::ranges::all_of(state_.queues->Topics(), [&](const std::string& topic) {
+    return std::ranges::all_of(state_.queues->QueuesOf(topic),
+                               [](const auto& queue) { return queue->next() == queue->max(); });
+  }));
 
   RMQ_TRY(state_.queues->WriteBack(ctx, {.log_synced = end_, .hot_begin = end_}));
   RMQ_TRY(state_.damage.Save(ctx, directory_));

@@ -32,6 +32,8 @@ Result<void> Truncation::To(Context& ctx, const Point& point) {
   state_.hot.Reset(point.end);
   state_.positions.ResetTo(point.end);
   state_.written_time = state_.flushed_time = state_.readable_time = point.last_time;
+  RMQ_SIM_ASSERT(state_.index == nullptr ||
+                 state_.index->indexed() <= std::max(point.end, state_.log->min_offset()));
   return {};
 }
 

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "runtime/remove_file.h"
 #include "store/files/failed_sync.h"
 #include "store/files/file_name.h"
@@ -166,6 +167,7 @@ int64_t TimerLog::Append(const TimerUnit& unit) {
     StoreBigEndian(tail_.data() + at + 12, kBlankMagic);
   }
   const int64_t position = end();
+  RMQ_SIM_ASSERT(SpaceLeft(position) >= kTimerUnitSize + kBlankSize);
   const RawUnit raw = Encode(unit);
   tail_.insert(tail_.end(), raw.begin(), raw.end());
   return position;

@@ -178,6 +178,10 @@ bool TimerStore::Take(const wire::StoredMessage& message) {
   if (state_.wheel.empty()) oldest_ = message.physical_offset;
   RMQ_SIM_ASSERT(slot == nullptr || slot->last < at);
   state_.wheel.Link(place.slot, at, recalls ? -1 : 1);
+  RMQ_SIM_ASSERT(state_.wheel.Find(place.slot)->last == at);
+  // Only a timer that rolls lies in front of its time.
+  RMQ_SIM_ASSERT((place.flags & kRollFlag) != 0 ||
+                 place.slot >= record->out.ms / options_.precision.count());
   state_.counts.Add(record->topic, recalls ? -1 : 1, now);
   ++taken_count_;
   return true;
@@ -222,6 +226,7 @@ Result<std::vector<DueTimer>> TimerStore::Due(Context& ctx, size_t max) {
     if (!opened_.has_value()) break;
     RMQ_TRY(ReadMessages(ctx, max, due));
   }
+  RMQ_SIM_ASSERT(due.size() <= max);
   return due;
 }
 
@@ -315,6 +320,8 @@ Result<std::optional<Bytes>> TimerStore::RecordAt(Context& ctx, CommitLogOffset 
 }
 
 Result<void> TimerStore::ReadMessages(Context& ctx, size_t max, std::vector<DueTimer>& due) {
+  RMQ_SIM_ASSERT(std::cmp_equal(std::ranges::count(opened_->entries, false, &Entry::settled),
+                                opened_->unsettled));
   size_t bytes = 0;
   for (size_t i = opened_->next; due.size() < max && i < opened_->entries.size(); ++i) {
     if (bytes >= kMostBytesAtOnce) return {};
@@ -413,6 +420,8 @@ void TimerStore::CloseSlots() {
   // No timer is cleared before it is settled.
   RMQ_ASSERT(opened_->next == opened_->entries.size());
   for (const int64_t slot : opened_->slots) state_.wheel.Clear(slot);
+  // No slot was passed over.
+  RMQ_SIM_ASSERT(state_.wheel.Earliest().value_or(INT64_MAX) > opened_->slots.back());
   opened_.reset();
   changed_ = true;
   if (!state_.replay.has_value()) state_.recounted.Clear();

@@ -43,6 +43,20 @@ TimerSlot DecodeSlot(const std::byte* from) {
           .count = LoadBigEndian<int32_t>(from + 24)};
 }
 
+// Whether the sums that `wheel` keeps are those of its slots.
+bool AreSumsOfWheelRight(const TimerWheel& wheel) {
+  int64_t count = 0;
+  uint32_t checksum = 0;
+  std::optional<int64_t> earliest;
+  for (const TimerSlot& slot : wheel.Slots()) {
+    count += slot.count;
+    checksum += SlotChecksum(slot);
+    earliest = std::min(earliest.value_or(slot.number), slot.number);
+  }
+  return count == wheel.timer_count() && checksum == wheel.checksum() &&
+         earliest == wheel.Earliest();
+}
+
 bool IsZeroPage(Slice page) {
   static constexpr std::array<std::byte, TimerWheel::kPageSize> kZeroPage{};
   return std::memcmp(page.data(), kZeroPage.data(), page.size()) == 0;
@@ -103,6 +117,7 @@ int64_t TimerWheel::FirstPosition() {
     }
     first = std::min(first, page->first);
   }
+  RMQ_SIM_ASSERT(first == std::ranges::min(Slots(), {}, &TimerSlot::first).first);
   return first;
 }
 
@@ -178,6 +193,7 @@ void TimerWheel::Replace(int64_t number, const TimerSlot& slot) {
 // --- the file ---
 
 std::vector<TimerWheel::PageCopy> TimerWheel::TakeChanges() {
+  RMQ_SIM_ASSERT(AreSumsOfWheelRight(*this));
   std::vector<PageCopy> changes;
   for (size_t i = 0; i < pages_.size(); ++i) {
     Page* const page = pages_[i].get();

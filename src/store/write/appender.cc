@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "wire/checksum.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
+#include "wire/name_rules.h"
 #include "wire/record_checksum.h"
 
 namespace rmq::store {
@@ -71,6 +73,29 @@ LogRoom::Kind RoomOf(const PutView& put) {
 
 int64_t RoomFor(const PutView& put, const SpacePlan& plan) {
   return put.is_metadata ? kUnlimitedRoom : plan.*RoomOf(put);
+}
+
+// Whether `count` and `bytes` are those of the puts in the two lists of requests.
+bool AreWaitingCountsRight(const auto& taken, const auto& waiting, size_t count, size_t bytes) {
+  const auto subtract = [&](const auto& request) {
+    count -= request.pending.puts().size();
+    for (const PutView& put : request.pending.puts()) bytes -= put.result->size_bytes;
+  };
+  std::ranges::for_each(taken, subtract);
+  std::ranges::for_each(waiting, subtract);
+  return count == 0 && bytes == 0;
+}
+
+// Whether a digest has given the queue entry and the index keys that its record gives.
+bool AgreesWithRecord(const wire::MessageDigest& digest, const ConsumeQueueUnit& entry,
+                      Slice record, const StoreOptions& options) {
+  const Result<wire::StoredMessage> stored = wire::DecodeStoredMessage(record);
+  if (!stored.has_value()) return false;
+  IndexService::Keys read;
+  IndexService::Collect(*stored, read);
+  return entry == UnitOf(*stored, options.delay_levels) &&
+         std::ranges::is_permutation(std::span(digest.key_hashes).first(digest.key_count),
+                                     read.keys, {}, {}, &IndexService::Keys::Key::hash);
 }
 
 Error NoMaster() {
@@ -272,6 +297,8 @@ void Appender::RefuseLate() {
 void Appender::AppendLoop(Context& ctx) {
   for (;;) {
     RMQ_ASSERT(HasWaiting() == (waiting_count_ > 0));
+    RMQ_SIM_ASSERT(AreWaitingCountsRight(std::span(taken_).subspan(next_taken_), waiting_,
+                                         waiting_count_, waiting_bytes_));
     while (!HasWaiting() || held_) {
       appending_ = false;
       NoteIfIdle();
@@ -392,6 +419,7 @@ Result<void> Appender::Append(Context& ctx, Batch batch) {
   batch.end = batch.keys.end = state_.hot.end();
   RMQ_ASSERT(batch.begin < batch.end);
   RMQ_SIM_ASSERT(batch.end - batch.begin <= state_.log->SpaceLeft(batch.begin));
+  RMQ_SIM_ASSERT(state_.log->HasFile(batch.begin));
   writing_since_ = ctx.Now();
   const Result<void> written = Write(ctx, batch);
   writing_since_.reset();
@@ -500,6 +528,10 @@ void Appender::Encode(PutView& put, Batch& batch) {
   }
   // It was measured as it is encoded.
   RMQ_SIM_ASSERT(state_.hot.end() - result.offset == result.size_bytes);
+  RMQ_SIM_ASSERT(std::cmp_equal(result.message_count, std::max<size_t>(put.parts.size(), 1)));
+  // A message of a light queue may also be dispatched to that queue.
+  RMQ_SIM_ASSERT(queue == nullptr || put.message.topic.starts_with(wire::kLmqPrefix) ||
+                 queue->next() - result.queue_offset == result.message_count);
 }
 
 void Appender::EncodeOne(wire::MessageToStore& encoded, const wire::MessageDigest* digest,
@@ -518,6 +550,8 @@ void Appender::EncodeOne(wire::MessageToStore& encoded, const wire::MessageDiges
     entry.unit = {.offset = encoded.physical_offset,
                   .size = static_cast<int32_t>(record.size()),
                   .tags_code = digest->tags_code};
+    RMQ_SIM_ASSERT(digest->body_crc == wire::MessageBodyCrc(encoded.body));
+    RMQ_SIM_ASSERT(AgreesWithRecord(*digest, entry.unit, record, state_.options));
     for (const uint32_t hash : std::span(digest->key_hashes).first(digest->key_count)) {
       batch.keys.keys.push_back(
           {.hash = hash, .offset = encoded.physical_offset, .stored_at = batch.store_time});
@@ -591,6 +625,9 @@ Result<void> Appender::Write(Context& ctx, const Batch& batch) {
   OfferToFollowers(ctx, batch);
   slices_.clear();
   state_.hot.Gather(batch.begin, slices_);
+  // Of the blank that ends a file, only the head is written.
+  RMQ_SIM_ASSERT(state_.log->FileBegin(batch.end) == batch.end ||
+                 std::ranges::distance(slices_ | std::views::join) == batch.end - batch.begin);
   if (mode_ == FlushMode::kSyncFlush) AddZeros(batch);
   return state_.log->Write(ctx, batch.begin, slices_);
 }
@@ -821,6 +858,8 @@ Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, 
     }
   }
   const size_t taken = batch.record_count();
+  RMQ_SIM_ASSERT(taken == 0 || state_.hot.end() == copies[taken - 1].message.physical_offset +
+                                                       copies[taken - 1].message.total_size);
   if (ends_file && taken == copies.size()) EndFile();
   if (state_.hot.end() > batch.begin) RMQ_TRY(Append(ctx, std::move(batch)));
   RMQ_TRY(state_.CheckUsable());

@@ -122,6 +122,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
   if (positions.checksums.has_value()) state_.checksum_files->NoteNamed(*positions.checksums);
   last_ = checkpoint;
+  RMQ_SIM_ASSERT(promised() == positions.queues_durable);
   state_.newly_deleted_topics.clear();  // A deletion holds the lock.
   RMQ_TRY(state_.queues->removed().Reset(ctx, positions.queues_durable));
   // Last, and not on a full disk: the queues need the space more.

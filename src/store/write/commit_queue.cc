@@ -70,6 +70,7 @@ void CommitQueue::ReleaseCommitted() {
     batches_.pop_front();
     Release(batch);
   }
+  RMQ_SIM_ASSERT(batches_.empty() || batches_.front().begin == state_.positions.readable());
   released_();
 }
 

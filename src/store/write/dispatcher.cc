@@ -1,11 +1,17 @@
 #include "store/write/dispatcher.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
+#include "base/sim_assert.h"
 
 namespace rmq::store {
 
 void Dispatcher::Dispatch(WriteBatch& batch, bool committed) {
   RMQ_ASSERT(batch.begin == state_.positions.readable());
+  RMQ_SIM_ASSERT(std::ranges::all_of(batch.keys.keys, [&](const IndexService::Keys::Key& key) {
+    return batch.begin <= key.offset && key.offset < batch.end;
+  }));
   state_.positions.MarkReadable(batch.end);
   if (committed) state_.positions.MarkCommitted(batch.end);
   if (!batch.entries.empty()) state_.readable_time = batch.store_time;
