@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "access/response_proof.h"
+#include "base/sim_assert.h"
 #include "controller/heartbeat_decoder.h"
 #include "runtime/log_event.h"
 
@@ -116,6 +117,8 @@ StoredGroup HeartbeatProcessor::Apply(Group& group, StoredGroup stored,
                            stored.dropped->IsLaterThan(heartbeat.request.in_sync);
   if (is_outdated) return stored;
   stored.witness = raft::ApplyAtWitness(std::move(stored.witness), incarnation_, heartbeat.request);
+  RMQ_SIM_ASSERT(heartbeat.request.type != raft::WitnessRequest::Type::kVote ||
+                 stored.witness.term >= heartbeat.request.term);
   if (stored.witness.in_sync.has_value()) stored.dropped.reset();
   const LiveMember* leader = group.alive().Leader(stored.witness.term);
   const bool is_of_leader = leader != nullptr && leader->info.id == heartbeat.sender.id &&
@@ -142,6 +145,7 @@ Result<void> HeartbeatProcessor::Store(Context& ctx, Group& group,
     return Fail(changed.error().code(), fmt::format("can't store the record of {}: {}",
                                                     heartbeat.group, changed.error().ToString()));
   }
+  RMQ_SIM_ASSERT(group.stored().witness.term >= before.term);
   LogWitnessChange(runtime_.log(), before, group.stored());
   group.heard().NotifyAll();
   return {};

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/sim_assert.h"
 #include "controller/heartbeat_decoder.h"
 
 namespace rmq::controller {
@@ -28,6 +29,7 @@ Result<void> LiveMembers::Note(const raft::Heartbeat& heartbeat, uint64_t connec
                          .serves = heartbeat.serves,
                          .connection = connection,
                          .heard_at = now};
+  RMQ_SIM_ASSERT(members_.size() <= kMostMembers);
   return {};
 }
 

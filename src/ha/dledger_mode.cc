@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "ha/log_server.h"
 #include "ha/sites.h"
 #include "runtime/gate.h"
@@ -160,6 +161,8 @@ Result<void> DLedgerMode::RunRounds(Context& ctx, const raft::Configuration& con
   while (election()->vote_request().has_value() && election()->vote_request() != sent &&
          !election().stop().cancelled()) {
     sent = election()->vote_request();
+    RMQ_SIM_ASSERT(sent->pre_vote ||
+                   (node().state.term == sent->term && node().state.voted_for == sent->candidate));
     RMQ_TRY(node().Save(ctx));
     RequestVotes(ctx, configuration, *sent, is_transfer);
   }

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "ha/mode.h"
 
 namespace rmq::ha {
@@ -61,6 +62,8 @@ Result<void> InSyncKeeper::Run(Context& ctx, Leadership& leadership) {
 Result<void> InSyncKeeper::Keep(Context& ctx, Leadership& leadership) {
   while (node_.leads) {
     const Tick now = ctx.Now();
+    RMQ_SIM_ASSERT(node_.replicas.quorum().members == tracker_.Required());
+    RMQ_SIM_ASSERT(node_.replicas.quorum().count == tracker_.Required().size());
     ReviewFollowers(now);
     ForgetRetired(now);
     const raft::Ids laggards = FindLaggards(leadership, now);
@@ -163,6 +166,7 @@ raft::Ids InSyncKeeper::ChooseMembers(const Leadership& leadership, const raft::
   for (const std::string& id : laggards) {
     if (members.size() > least_members()) members.erase(id);
   }
+  RMQ_SIM_ASSERT(members.size() >= std::min(tracker_.newest().size(), least_members()));
   return members;
 }
 

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/buggify.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "ha/log_server.h"
 
 namespace rmq::ha {
@@ -302,6 +304,12 @@ void Leadership::Serve() {
   RMQ_ASSERT(node_.leads);
   RMQ_ASSERT(election_->leads());
   RMQ_ASSERT(node_.history().last().term == node_.state.term);
+  // DLEDGER-5: the members that a commit needs have this leader's epoch.
+  RMQ_SIM_ASSERT(std::cmp_greater_equal(
+      std::ranges::count_if(
+          InLastEpoch(),
+          [&](const std::string& id) { return node_.replicas.quorum().members.contains(id); }),
+      node_.replicas.quorum().count));
   node_.replicas.Open();
   node_.role_sessions.Assign({.term = node_.state.term});
 }

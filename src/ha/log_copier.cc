@@ -178,6 +178,7 @@ Result<void> LogCopier::Match(Context& ctx) {
   RMQ_TRY(node_.Save(ctx));
   RMQ_TRY(node_.log.MatchDeletions(ctx, described_.deletions, described_.log.begin));
   RMQ_TRY(SkipToSourceBegin(ctx, node_, described_.log.begin));
+  RMQ_SIM_ASSERT(node_.log.written().value >= described_.log.begin);
   if (node_.log.begin().value > 0) RMQ_TRY(CopyExpiredQueues(ctx));
   node_.source = {
       .address = address_, .end = CommitLogOffset{described_.log.end}, .heard = ctx.Now()};
@@ -281,6 +282,7 @@ Result<void> LogCopier::AdoptEpochs(Context& ctx) {
   }
   RMQ_ASSERT(node_.store.Stats().flushed_offset == node_.log.written());  // HA-11
   node_.state.epochs.assign(epochs.begin(), epochs.begin() + static_cast<std::ptrdiff_t>(count));
+  RMQ_SIM_ASSERT(count == 0 || epochs[count - 1].begin <= node_.log.written().value);
   RMQ_TRY(node_.Save(ctx));
   adopted_ = count;
   if (count == epochs.size()) node_.is_matching = false;
@@ -346,6 +348,7 @@ Result<void> LogCopier::Step(Context& ctx) {
     static_cast<void>(Call(ctx, request));
   }
   RMQ_TRY(added);
+  RMQ_SIM_ASSERT(assembler_.next() == request.from + std::ssize(reply.body.view()));
   if (reply.sync) RMQ_TRY(node_.store.Sync(ctx));
   RMQ_ASSERT(!reply.sync || node_.log.held() == node_.log.written());
   node_.log.Commit(CommitLogOffset{reply.committed});

@@ -357,6 +357,9 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
   RMQ_ASSERT(std::ssize(reply.body.view()) <= kMaxFetchBytes);
   RMQ_SIM_ASSERT(!request.from_replica || reply.body.size() == 0 ||
                  from.value + std::ssize(reply.body.view()) <= reply.log.end);
+  // A reply ends with its epoch, and in front of the next deletion of a topic.
+  RMQ_SIM_ASSERT(reply.body.size() == 0 || from.value + std::ssize(reply.body.view()) <=
+                                               std::min(request.until, deletions.next.value));
   reply.state_id = node_.host.StateId();
   if (connection.roster_sent != node_.state.roster) {
     reply.roster = connection.roster_sent = node_.state.roster;

@@ -139,6 +139,7 @@ Result<void> Node::BeginEpoch(Context& ctx, EpochChange change) {
   RMQ_TRY(log.AwaitOfferedWritten(ctx));
   RMQ_TRY(store.Sync(ctx));
   RMQ_ASSERT(store.Stats().flushed_offset.value >= epoch.begin);  // HA-11
+  RMQ_SIM_ASSERT(epoch.number > history().last().number);  // No other epoch has begun meanwhile.
   DropEpochsBefore(state.epochs, log.begin().value, kMostExpiredEpochs);
   state.epochs.push_back(epoch);
   return Save(ctx);

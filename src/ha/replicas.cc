@@ -176,6 +176,10 @@ void Replicas::Update() {
   }
   if (ends.size() >= needed) {
     std::ranges::sort(ends, std::greater());
+    const auto has_commit = [&](const auto& named) {
+      return named.second.in_epoch && named.second.end >= ends[needed - 1];
+    };
+    RMQ_SIM_ASSERT(std::cmp_greater_equal(std::ranges::count_if(replicas_, has_commit), needed));
     log_.Confirm(ends[needed - 1]);
   }
   rule_->SetWriting(*this, log_);

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "base/sim_assert.h"
 #include "raft/generation.h"
 
 namespace rmq::raft {
@@ -66,6 +67,8 @@ void Election::CountVotes() {
       GenerationOf(vote_request_->term) > GenerationOf(vote_request_->log.term);
   // A member that has lost its disk has forgotten its votes.
   const bool has_majority = !is_takeover && configuration_.IsMajority(supporters_.intact);
+  RMQ_SIM_ASSERT(!has_majority ||
+                 WriteQuorum::MajorityOf(configuration_.Voters()).IsMetBy(supporters_.intact));
   const Ids all = is_takeover ? configuration_.Voters() : configuration_.RequiredForUnanimity();
   if (!has_majority && !std::ranges::includes(supporters_.all, all)) return;
   const Verdict verdict =
@@ -75,6 +78,7 @@ void Election::CountVotes() {
   VoteRequest won = *std::move(vote_request_);
   vote_request_.reset();
   if (!won.pre_vote) {
+    RMQ_ASSERT(won.term == hard_state_.term);
     // DLEDGER-15: without a majority, the last change of voters may not be committed.
     const bool may_lack_change =
         !has_majority && !configuration_.IntersectsEveryMajority(supporters_.intact);
@@ -118,6 +122,8 @@ VoteResponse Election::OnVoteRequest(const VoteRequest& vote_request, LogEnd own
         hard_state_.voted_for.empty() || hard_state_.voted_for == vote_request.candidate;
     granted = granted && vote_request.term == hard_state_.term && may_vote;
     if (granted) VoteFor(hard_state_, vote_request.candidate);
+    // A candidate has given its vote in this term to itself.
+    RMQ_SIM_ASSERT(!granted || !vote_request_.has_value() || vote_request_->pre_vote);
   }
   return {.term = hard_state_.term, .granted = granted, .log_intact = !integrity().is_suspect()};
 }

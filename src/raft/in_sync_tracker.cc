@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sim_assert.h"
 
 namespace rmq::raft {
 
@@ -63,6 +64,9 @@ bool InSyncTracker::MustSync() const {
 InSyncTracker::Call InSyncTracker::NextCall(const std::string& witness, LogEnd committed) {
   Call call{.number = ++last_call_};
   if (offered_.term == 0) return call;
+  // CONTROLLER-6: any member of this set may be elected, so each must have all commits.
+  RMQ_SIM_ASSERT(std::ranges::includes(Required(), offered_.members));
+  RMQ_SIM_ASSERT(std::ranges::includes(complete_, offered_.members));
   const Witness& known = witnesses_[witness];
   call.request = {.type = WitnessRequest::Type::kStore,
                   .in_sync = offered_,
@@ -111,6 +115,8 @@ void InSyncTracker::Confirm(const Ids& witnesses) {
   sets_.erase(sets_.begin(), offered);
   const Ids required = Required();
   std::erase_if(complete_, [&](const std::string& member) { return !required.contains(member); });
+  RMQ_ASSERT(has_confirmed_term());
+  RMQ_SIM_ASSERT(std::ranges::includes(complete_, confirmed()));
 }
 
 // Only a call that was made after `empty` was seen shows what has happened before its loss.

@@ -43,6 +43,7 @@ WitnessRecord ApplyAtWitness(WitnessRecord record, int64_t incarnation,
   if (!record.in_sync.has_value() && request.admitted != incarnation) return record;
   GrantOnce(record, offered.term, offered.leader);
   record.in_sync = offered;
+  RMQ_ASSERT(record.term == offered.term);
   return record;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sim_assert.h"
 
 namespace rmq::raft {
 namespace {
@@ -90,6 +91,11 @@ WitnessCampaign::Judgement WitnessCampaign::Judge(const Ids& witnesses) const {
   }
   judgement.is_set_outdated = is_set_outdated;
   judgement.mandate.term = candidate_.term;
+  // CONTROLLER-8: a leader is in its own set.
+  RMQ_SIM_ASSERT(judgement.obstacle != Obstacle::kNone ||
+                 judgement.mandate.in_sync.contains(candidate_.id));
+  RMQ_SIM_ASSERT(judgement.obstacle != Obstacle::kNone ||
+                 judgement.mandate.verdict != Verdict::kWait);
   return judgement;
 }
 
