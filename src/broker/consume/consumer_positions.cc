@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -73,6 +74,7 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
     RMQ_REACHED("broker: a replica ignores a commit below its offset");
     return {};
   }
+  RMQ_SIM_ASSERT(is_operator || !owed_.is_unused() || trusted.value <= offset);
   offsets_.Commit(group, topic, queue_id, trusted);
   return {};
 }

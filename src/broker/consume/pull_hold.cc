@@ -79,6 +79,7 @@ void PullHold::Release(Held& held) {
   auto node = held_.extract(held.id);
   RMQ_ASSERT(!node.empty());
   const auto queue = by_queue_.find(Queue(held.pull.header.topic, held.pull.header.queue_id));
+  RMQ_SIM_ASSERT(queue != by_queue_.end());
   held.Unlink();
   if (queue != by_queue_.end() && queue->second.empty()) by_queue_.erase(queue);
   RMQ_ASSERT(held_.empty() == by_queue_.empty());

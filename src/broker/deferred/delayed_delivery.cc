@@ -188,6 +188,7 @@ Result<void> DelayedDelivery::DeliverNew(Context& ctx, Level& level) {
   RMQ_TRY(ctx.SleepUntil(first + level.delay + level.delay / kArrivalsOfADelay));
   RMQ_ASSERT(!level.arrivals.empty());
   RMQ_ASSERT(level.arrivals.front().first == first);
+  RMQ_SIM_ASSERT(level.next >= level.first_of_run);  // The messages of earlier runs come first.
   return DeliverUpTo(ctx, level, level.arrivals.front().end, nullptr);
 }
 
@@ -240,6 +241,7 @@ Result<void> DelayedDelivery::Hand(Context& ctx, Level& level, const std::vector
   QueueOffset next = level.next;
   for (const Bytes& record : records) {
     RMQ_TRY(const wire::StoredMessage waiting, wire::DecodeStoredMessage(record.view()));
+    RMQ_SIM_ASSERT(waiting.queue_offset >= next);
     if (waiting.queue_offset < level.first_of_run) {
       RMQ_TRY(const Tick due, DueTickOfRecord(ctx, level, waiting));
       if (ctx.Now() < due) {
@@ -338,6 +340,7 @@ Result<void> DelayedDelivery::PutAll(Context& ctx, Level& level, QueueOffset nex
     std::erase_if(round->copies, [&](const auto&) { return round->stored[i++]; });
     if (!round->copies.empty()) RMQ_TRY(ctx.SleepFor(kPauseAfterFailedDelivery));
   }
+  RMQ_SIM_ASSERT(level.next == next);
   level.on_their_way = CommitLogOffset{INT64_MAX};
   return {};
 }

@@ -692,6 +692,8 @@ void Transactions::NoteProgress() {
     op = marks_.front().offset + 1;
     marks_.pop_front();
   }
+  // The next start reads the marks from `op` on.
+  RMQ_SIM_ASSERT(marks_.empty() || op <= marks_.front().offset);
   progress_ = {.half = QueueOffset{done}, .op = op, .log_end = stats.written_offset};
 }
 

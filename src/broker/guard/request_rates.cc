@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/sim_assert.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -44,7 +45,11 @@ std::expected<RequestRates::Charges, std::string> RequestRates::Check(const Name
 }
 
 void RequestRates::Charge(Charges charges) {
-  for (auto& [key, until] : charges) busy_until_[std::move(key)] = until;
+  for (auto& [key, until] : charges) {
+    Tick& busy_until = busy_until_[std::move(key)];
+    RMQ_SIM_ASSERT(busy_until <= until);  // No other request was charged since the Check.
+    busy_until = until;
+  }
 }
 
 }  // namespace rmq::broker

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "base/text.h"
 #include "runtime/precise_clock.h"
 #include "wire/base64.h"
@@ -111,6 +112,9 @@ void AckProcessor::SubmitAcks() {
                   .queue_id = acked_queue_.queue_id,
                   .begun = leases_.Find(acked_queue_.key, acked_queue_.queue_id)->begun(),
                   .done = acked_offsets_});
+  RMQ_SIM_ASSERT(std::ranges::none_of(acked_offsets_, [&](int64_t offset) {
+    return leases_.Find(acked_queue_.key, acked_queue_.queue_id)->Find(offset) != nullptr;
+  }));
   acked_offsets_.clear();
   if (std::exchange(acked_in_order_, false)) pops_.Wake(acked_queue_.key);
 }
@@ -143,6 +147,9 @@ void AckProcessor::HandleAcks(const ConnectionPtr& connection, wire::AckRun run)
           QueueOfHandle(header.topic, header.consumer_group, header.queue_id, header.lite_topic);
       previous = header;
     }
+    RMQ_SIM_ASSERT(
+        receipt.queue.key ==
+        QueueOfHandle(header.topic, header.consumer_group, header.queue_id, header.lite_topic).key);
     receipt.offset = header.offset;
     receipt.pop_time = handle.pop_time;
     receipt.in_order = handle.revive_qid == wire::kOrderlyReviveQid;
@@ -250,6 +257,8 @@ Result<bool> AckProcessor::Change(const Receipt& receipt,
   lease.holder = lease.attempt_id = 0;
   if (change.suspend.value_or(false) && lease.deliveries > 0) lease.suspended = 1;
   leases_.Replace(receipt.queue.key, receipt.queue.queue_id, {lease});
+  RMQ_SIM_ASSERT(*leases_.Find(receipt.queue.key, receipt.queue.queue_id)->Find(lease.offset) ==
+                 lease);
   pops_.Wake(receipt.queue.key);
   return true;
 }

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 
 namespace rmq::broker {
 namespace {
@@ -113,6 +114,7 @@ void LeaseHolders::EndLapsed() {
     }
   }
   if (lapsed.empty()) return;
+  RMQ_SIM_ASSERT(next_lapse_ > now);
   for (const uint32_t holder : lapsed) holders_.erase(holder);
   const auto has_lapsed = [&](uint32_t holder) {
     RMQ_SOMETIMES("broker: a holder falls silent", lapsed.contains(holder));
@@ -139,6 +141,8 @@ void LeaseHolders::Release(const std::function<bool(uint32_t)>& is_chosen, int64
       }
       if (ended.empty()) continue;
       leases_.Replace(key, id, ended);
+      RMQ_SIM_ASSERT(std::ranges::all_of(
+          ended, [&](const Lease& lease) { return *queue.Find(lease.offset) == lease; }));
       due_(key);
     }
   }

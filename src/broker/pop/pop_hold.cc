@@ -1,11 +1,13 @@
 #include "broker/pop/pop_hold.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/sim_assert.h"
 
 namespace rmq::broker {
 namespace {
@@ -70,6 +72,9 @@ void PopHold::Serve(Context& ctx, Line& line) {
   }
   line.has_fiber = false;
   std::erase_if(line.lanes, [](const auto& lane) { return lane.second.empty(); });
+  RMQ_SIM_ASSERT(
+      std::transform_reduce(line.lanes.begin(), line.lanes.end(), line.untried.size(), std::plus(),
+                            [](const auto& lane) { return lane.second.size(); }) == line.count);
   line.retry.Disarm();
   if (line.retry_at != kNever) line.retry.Arm(line.retry_at, [this, &line] { Wake(line); });
   RemoveIfIdle(line);

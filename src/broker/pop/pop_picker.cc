@@ -369,6 +369,7 @@ Result<void> PopPicker::Pick(Context& ctx, const Header& pop,
   for_each_queue(true, [&](const PopTarget& target) { return PickInOrder(picking, target); });
   for_each_queue(false,
                  [&](const PopTarget& target) { return PickDue(picking, target, batch.room()); });
+  RMQ_SIM_ASSERT(std::ssize(batch.items()) <= pop.max_msg_nums);
   return outcome;
 }
 
@@ -521,6 +522,7 @@ Result<PopPicker::Redelivery> PopPicker::Redeliver(Picking& picking, const PopTa
   RMQ_SOMETIMES("broker: a popped message comes again", lease.deliveries > 0);
   RMQ_SIM_ASSERT(lease.due <= leases_.now() || is_repeated);  // It is invisible no longer.
   const Lease delivery = Delivery(picking, lease);
+  RMQ_SIM_ASSERT(delivery.pop_time > lease.pop_time);  // Its handle differs from the last one.
   leases_.Replace(target.key, target.queue_id, {delivery});
   RMQ_SIM_ASSERT(*FindLease(target, lease.offset) == delivery);
   picking.batch.Add(target, got.messages[0], message, delivery, is_repeated);

@@ -344,6 +344,7 @@ Result<bool> Deduplicator::TakeAnswerOf(Context& ctx, CommitLogOffset at, TakenS
     if (put.parts.size() > 1) result.batch_offsets.push_back(offset);
   }
   RMQ_ASSERT(result.message_count > 0);
+  RMQ_SIM_ASSERT(std::cmp_equal(result.message_count, std::max<size_t>(put.parts.size(), 1)));
   RMQ_TRY(const wire::StoredMessage stored, wire::DecodeStoredMessage(first.view()));
   TakenSend& taken = run.taken[index];
   taken.send->header.queue_id = stored.queue_id;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/sim_assert.h"
 
 namespace rmq::broker {
 
@@ -12,6 +13,18 @@ constexpr uint64_t kLastSendNumber = (uint64_t{1} << 48) - 1;
 
 uint16_t BitOfKey(uint64_t key) {
   return static_cast<uint16_t>(1U << (key >> 60));
+}
+
+// Whether a scan of `entries`, which begin with the number `first`, finds what Find has found.
+// It scans no long ring.
+bool IsFoundByScan(const std::deque<RecentSends::Entry>& entries, uint64_t first,
+                   const auto& matches, std::optional<uint64_t> found) {
+  constexpr size_t kMostScannedSends = 256;
+  if (entries.size() > kMostScannedSends) return true;
+  for (size_t i = entries.size(); i > 0; --i) {
+    if (matches(first + i - 1)) return found == first + i - 1;
+  }
+  return !found.has_value();
 }
 
 }  // namespace
@@ -41,25 +54,32 @@ uint64_t RecentSends::Add(const Entry& entry, Tick now, size_t capacity) {
   }
   entries_.push_back(entry);
   RMQ_ASSERT(entries_.size() <= buckets_.size());
+  RMQ_ASSERT(entries_.size() <= capacity);
   Link(number);
   return number;
 }
 
 std::optional<uint64_t> RecentSends::Find(uint64_t key, Tick now, uint64_t below) const {
   if (buckets_.empty()) return std::nullopt;
+  const auto matches = [&](uint64_t number) {
+    const Entry& entry = entries_[number - first_];
+    return entry.key == key && number < below && entry.until > now &&
+           entry.state != State::kNotStored;
+  };
+  const auto checked = [&](std::optional<uint64_t> found) {
+    RMQ_SIM_ASSERT(IsFoundByScan(entries_, first_, matches, found));
+    return found;
+  };
   const Bucket bucket = buckets_[key & (buckets_.size() - 1)];
-  if ((bucket.keys & BitOfKey(key)) == 0) return std::nullopt;
+  if ((bucket.keys & BitOfKey(key)) == 0) return checked(std::nullopt);
   for (uint64_t number = bucket.newest; number >= first_;) {
     RMQ_ASSERT(number - first_ < entries_.size());
+    if (matches(number)) return checked(number);
     const Entry& entry = entries_[number - first_];
-    if (entry.key == key && number < below && entry.until > now &&
-        entry.state != State::kNotStored) {
-      return number;
-    }
     if (entry.older == 0) break;
     number -= entry.older;
   }
-  return std::nullopt;
+  return checked(std::nullopt);
 }
 
 RecentSends::Entry* RecentSends::At(uint64_t number) {

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "broker/intake/sent_sizes.h"
 #include "broker/produce/deduplicator.h"
 #include "runtime/precise_clock.h"
@@ -165,6 +167,7 @@ void SendOutcomes::WaitForAll(Context& ctx) {
 void SendOutcomes::Decided(TakenSends& run, std::span<store::PutView> puts) {
   runtime::Clock& clock = self_.runtime.clock();
   stats_.broker.SendsEnded(run.arrived, clock.Now(), puts.size());
+  RMQ_ASSERT(expected_count_ >= puts.size());
   expected_count_ -= puts.size();
   answered_.NotifyAll();
   const std::span taken =
@@ -187,6 +190,11 @@ void SendOutcomes::Decided(TakenSends& run, std::span<store::PutView> puts) {
         continue;
       }
     }
+    // BROKER-8: from here on the sender is told where its messages lie.
+    RMQ_SIM_ASSERT(store::IsWritten(result->status));
+    RMQ_SIM_ASSERT(result->status != store::PutStatus::kFlushDiskTimeout);
+    RMQ_SIM_ASSERT(
+        std::cmp_equal(std::max<size_t>(result->batch_offsets.size(), 1), result->message_count));
     const wire::SendAnswers::Place place = PlaceOfPut(taken[i], *result);
     counter.Add(taken[i], *result, place.code);
     if (!run.senders.empty() && !taken[i].dedup.is_repeat) {

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/assert.h"
 #include "base/marks.h"
 #include "base/parse_integer.h"
+#include "base/sim_assert.h"
 #include "broker/config/message_type.h"
 #include "broker/deferred/transactions.h"
 #include "broker/intake/sent_again.h"
@@ -184,6 +186,8 @@ SendProcessor::Verdict SendProcessor::Take(wire::Send& send, Taking& taking) {
           !self_.config.ha.elects() && wire::OptsOutOfSyncFlush(topic->attributes);
     }
   }
+  RMQ_SIM_ASSERT(taking.topic == nullptr ||
+                 taking.window.topic_hash == Deduplicator::WindowOf(*topic).topic_hash);
   if ((sent.prepared || sent.may_wait) && ForgetEarlierWaits(header, run.NewText())) {
     sent = wire::SentProperties::Read(header.properties);
   }
@@ -210,6 +214,10 @@ SendProcessor::Verdict SendProcessor::Take(wire::Send& send, Taking& taking) {
   store::PutView& put = run.puts.back();
   put.waits_for_sync = !taking.opts_out_of_sync || put.message.topic != header.topic;
   run.taken.push_back(taken);
+  RMQ_ASSERT(run.taken.size() == run.puts.size());
+  // An ordinary message goes to the queue that its sender is told.
+  RMQ_SIM_ASSERT(put.message.topic != header.topic || put.message.queue_id == header.queue_id);
+  RMQ_SIM_ASSERT(!kind.in_transaction || put.message.topic == wire::kTransHalfTopic);
   if (taking.window.length.count() > 0) deduplicator_.Admit(run, taking.window);
   ++taking.load.waiting_count;
   taking.load.waiting_bytes += send.body.size() + header.properties.size();

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/parse_integer.h"
+#include "base/sim_assert.h"
 #include "base/text.h"
 
 namespace rmq::broker {
@@ -74,6 +75,8 @@ void ByteCounts::Add(std::string_view name, const Portion& portion, const Horizo
   }
   portions.insert(next, portion);
   if (portions.size() > kMostPortions) JoinCheapestPortions(portions, horizon);
+  RMQ_SIM_ASSERT(portions.size() <= kMostPortions);
+  RMQ_SIM_ASSERT(std::ranges::is_sorted(portions, {}, &Portion::file));
 }
 
 void ByteCounts::Add(const Texts& texts, const Horizon& horizon) {

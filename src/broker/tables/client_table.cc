@@ -5,6 +5,7 @@
 
 #include <ranges>
 #include "base/marks.h"
+#include "base/sim_assert.h"
 
 namespace rmq::broker {
 namespace {
@@ -66,6 +67,13 @@ void DropSubscriptions(ConsumerGroup& group, const GroupFilters* known,
     SetSubscription(present,
                     std::ranges::find_if(filters->filters, has_members)->second.subscription);
   }
+}
+
+// The sum of `size_of` over the values of `table`.
+size_t SumOverValues(const auto& table, const auto& size_of) {
+  size_t sum = 0;
+  for (const auto& [key, value] : table) sum += size_of(value);
+  return sum;
 }
 
 // end(): the client is no member over this connection.
@@ -173,6 +181,9 @@ bool ClientTable::RegisterConsumer(const ClientChannel& channel, const wire::Con
     changed = AdoptSubscriptions(group, before.get(), *member.subscriptions);
     if (before != nullptr) DropSubscriptions(group, filters_.Find(data.group_name), *before);
   }
+  RMQ_SIM_ASSERT(member.subscriptions == nullptr ||
+                 std::ranges::includes(group.subscriptions | std::views::keys,
+                                       *member.subscriptions | std::views::keys));
   const bool has_named = member.subscriptions != nullptr;
   if (tell && (is_new || changed.topics)) HasChanged(data.group_name, group);
   return changed.any || !has_named;
@@ -272,9 +283,15 @@ const ConsumerGroup* ClientTable::FindSubscribers(std::string_view group) const 
 }
 
 void ClientTable::ExpireBefore(Tick before) {
+  RMQ_SIM_ASSERT(SumOverValues(memberships_, std::ranges::size) ==
+                 SumOverValues(producers_, std::ranges::size) +
+                     SumOverValues(consumers_, [](const ConsumerGroup& group) {
+                       return group.members.size();
+                     }));
   if (inherited_at_ < before) inherited_.clear();
   std::vector<std::shared_ptr<remoting::Connection>> silent;
   for (const auto& [name, group] : consumers_) {
+    RMQ_SIM_ASSERT(!group.members.empty());
     for (const auto& [client_id, channel] : group.members) {
       if (channel.last_heartbeat < before) silent.push_back(channel.connection);
     }

@@ -20,6 +20,8 @@ constexpr store::StateFile kLmqOffsetsFile{"lmqConsumerOffset.json",
 
 // The most JSON that one offset takes, beside its key.
 constexpr size_t kOffsetSize = 40;
+// A simulation scans no larger table to check a result.
+constexpr size_t kMostScannedOffsetKeys = 256;
 
 struct UnloggedOffsetsOfSlave {
   int64_t applied_offset = 0;
@@ -298,6 +300,7 @@ std::optional<QueueOffset> ConsumerOffsets::FollowReset(std::string_view group,
   const auto found = resets_.find({OffsetKey(topic, group), queue_id});
   if (found == resets_.end()) return std::nullopt;
   PendingReset& reset = found->second;
+  RMQ_SIM_ASSERT(Find(group, topic, queue_id) == reset.to);
   // Who asks for it without having been told may have all in front of it in work.
   const bool told = std::exchange(reset.told, true);
   if (!told) reset.until = now + kResetTimeout;
@@ -316,6 +319,8 @@ std::vector<std::pair<std::string_view, const QueueOffsets*>> ConsumerOffsets::O
        at != offsets_.end() && TopicOfKey(at->first) == topic; ++at) {
     groups.emplace_back(GroupOfKey(at->first), &at->second);
   }
+  RMQ_SIM_ASSERT(offsets_.size() > kMostScannedOffsetKeys ||
+                 groups.size() == GroupsOf(topic).size());
   return groups;
 }
 
@@ -381,6 +386,7 @@ void ConsumerOffsets::RemoveTopic(std::string_view topic) {
   EraseRange(unlogged_, first, end);
   EraseRange(in_flight_, first, end);
   EraseRange(offsets_, first.first, end.first);
+  RMQ_SIM_ASSERT(offsets_.size() > kMostScannedOffsetKeys || GroupsOf(topic).empty());
   MarkChanged();
 }
 

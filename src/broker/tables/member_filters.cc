@@ -4,8 +4,10 @@
 #include <ranges>
 #include <utility>
 
+#include <numeric>
 #include <tuple>
 #include "base/assert.h"
+#include "base/sim_assert.h"
 #include "filter/canonical_expression.h"
 #include "wire/name_rules.h"
 
@@ -141,6 +143,12 @@ void MemberFilters::Tidy(Groups::iterator group) {
   bool differs = false;
   bool has_grace = false;
   for (auto& [name, topic] : filters.topics) {
+    RMQ_SIM_ASSERT(std::cmp_equal(
+        std::transform_reduce(
+            topic.filters.begin(), topic.filters.end(), int64_t{0}, std::plus(),
+            [](const auto& one) { return static_cast<int64_t>(one.second.member_count); }),
+        topic.member_count));
+    RMQ_SIM_ASSERT(topic.member_count <= filters.member_count);
     if (std::erase_if(topic.filters, [](const auto& one) { return IsForgotten(one.second); }) > 0) {
       Tell(group, name, topic);
     }

@@ -277,6 +277,7 @@ void MetadataLog::ApplyRecord(const wire::StoredMessage& record) {
   for (StateMachine* table : tables_) {
     if (lacks_record(table)) table->Advance(record.physical_offset + int64_t{record.total_size});
   }
+  RMQ_SIM_ASSERT(applied_offset() > record.physical_offset);
 }
 
 CommitLogOffset MetadataLog::applied_offset() const {

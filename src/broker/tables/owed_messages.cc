@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <numeric>
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 #include "broker/tables/subscription_groups.h"
 
 namespace rmq::broker {
@@ -55,6 +57,7 @@ int64_t OwedMessages::CountBetween(const GroupQueue& queue, int64_t from, int64_
   if (row == rows_.end()) return 0;
   const OwedProgress* progress = FindProgress(queue);
   const int64_t done = progress == nullptr ? 0 : CountInRange(progress->done, from, until);
+  RMQ_SIM_ASSERT(done <= CountInRange(row->second, from, until));
   return CountInRange(row->second, from, until) - done;
 }
 
@@ -89,6 +92,7 @@ QueueOffset OwedMessages::HoldBack(const GroupQueue& queue, const ReaderIdentity
   const int64_t furthest =
       goes_back ? offset.value : std::max(offset.value, FurthestCommit(queue).value_or(0));
   const int64_t held = std::min(furthest, FirstFrom(queue, present));
+  RMQ_SIM_ASSERT(held <= present || CountBetween(queue, present, held) == 0);
   RMQ_SOMETIMES("broker: an offset is held back at an owed message", held < offset.value);
   progress.furthest_commit = furthest;
   progress.held_at = QueueOffset{held};
@@ -209,6 +213,9 @@ void OwedMessages::Remove(const OwedOffsets& done) {
 }
 
 OwedChange OwedMessages::CopyState() const {
+  RMQ_SIM_ASSERT(std::transform_reduce(rows_.begin(), rows_.end(), int64_t{0}, std::plus(),
+                                       [](const auto& row) { return std::ssize(row.second); }) ==
+                 size_);
   OwedChange state;
   for (const auto& [queue, offsets] : rows_) {
     state.add.push_back({.queue = queue, .offsets = {offsets.begin(), offsets.end()}});

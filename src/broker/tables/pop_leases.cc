@@ -60,6 +60,18 @@ bool ArePendingCountsRight(const PopLeases::All& all, int64_t pending_count) {
   return are_right && pending_count == 0;
 }
 
+// Whether both have the same queues with the same leases.
+bool HaveSameLeases(const PopLeases::All& one, const PopLeases::All& other) {
+  const auto is_same_queue = [](const auto& a, const auto& b) {
+    return a.first == b.first && a.second.begun() == b.second.begun() &&
+           a.second.next() == b.second.next() &&
+           std::ranges::equal(a.second.pending(), b.second.pending());
+  };
+  return std::ranges::equal(one, other, [&](const auto& a, const auto& b) {
+    return a.first == b.first && std::ranges::equal(a.second.by_id, b.second.by_id, is_same_queue);
+  });
+}
+
 }  // namespace
 
 PopLeases::PopLeases(MetadataLog& log, ConsumerOffsets& offsets, const runtime::Clock& clock)
@@ -206,6 +218,8 @@ LeasesState PopLeases::CopyState() const {
                  ArePendingCountsRight(committed_->all, committed_->pending_count));
   RMQ_SIM_ASSERT(!committed_.has_value() || !backlog_.empty() ||
                  committed_->pending_count == live_.pending_count);
+  RMQ_SIM_ASSERT(!committed_.has_value() || !backlog_.empty() ||
+                 HaveSameLeases(committed_->all, live_.all));
   LeasesState state{.clock = now(), .last_pop_time = last_pop_time_};
   // META-15.
   for (const auto& [key, queues] : committed_.has_value() ? committed_->all : live_.all) {
@@ -242,6 +256,7 @@ bool PopLeases::ClampTo(const std::function<QueueOffset(std::string_view, int32_
       queues.pending_count -= pending_before - queue.pending_count();
     }
   }
+  RMQ_SIM_ASSERT(ArePendingCountsRight(live_.all, live_.pending_count));
   if (!clamped) return false;
   // The caller saves the table, and replicas take a snapshot of it.
   MarkChanged();
@@ -338,6 +353,7 @@ void PopLeases::FollowCommit(std::string_view group, std::string_view topic, int
     return;
   }
   Submit({.key = key, .queue_id = queue_id, .begun = queue->begun(), .drop = true});
+  RMQ_SIM_ASSERT(Find(key, queue_id) == nullptr);
   if (listener_.forgotten) {
     listener_.forgotten({.topic = std::string(topic), .group = std::string(group)});
   }

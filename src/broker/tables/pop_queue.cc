@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/parse_integer.h"
+#include "base/sim_assert.h"
 #include "base/text.h"
 
 namespace rmq::broker {
@@ -18,12 +19,30 @@ constexpr int64_t kLongestLeaseRun = 4096;
 // So many entries of done messages are not worth a compaction.
 constexpr int64_t kFewDoneLeases = 32;
 constexpr size_t kMostRejectionsOfALease = 64;
+// A simulation scans no longer queues to check a result.
+constexpr int64_t kMostScannedLeases = 256;
 
 bool IsAmong(const std::vector<PopFilter>& filters, PopFilter filter) {
   return std::ranges::any_of(filters, [&](const PopFilter& other) {
     return other.topic == filter.topic &&
            (filter.expression == 0 || other.expression == filter.expression);
   });
+}
+
+// The times at which the leases are due that `filter` has not rejected, the earliest first.
+std::vector<int64_t> DueTimesByScan(const PopQueue& queue, PopFilter filter) {
+  std::vector<int64_t> times;
+  for (const Lease& lease : queue.pending()) {
+    if (!queue.IsRejected(lease.offset, filter)) times.push_back(lease.due);
+  }
+  std::ranges::sort(times);
+  return times;
+}
+
+bool IsEarliestDue(const PopQueue& queue, PopFilter filter, std::optional<int64_t> earliest) {
+  if (queue.pending_count() > kMostScannedLeases) return true;
+  const std::vector<int64_t> times = DueTimesByScan(queue, filter);
+  return times.empty() ? !earliest.has_value() : earliest == times.front();
 }
 
 }  // namespace
@@ -122,6 +141,7 @@ std::optional<int64_t> PopQueue::EarliestDue(PopFilter filter) {
     if (IsAmong(filters, filter)) continue;
     earliest = std::min(earliest.value_or(INT64_MAX), leases.begin()->first);
   }
+  RMQ_SIM_ASSERT(IsEarliestDue(*this, filter, earliest));
   return earliest;
 }
 
@@ -144,6 +164,14 @@ std::vector<Lease> PopQueue::Due(int64_t now, size_t count, PopFilter filter) {
       due.push_back(*Find(offset));
     }
   }
+  RMQ_SIM_ASSERT(std::ranges::all_of(due, [&](const Lease& lease) {
+    return lease.due <= now && !IsRejected(lease.offset, filter);
+  }));
+  RMQ_SIM_ASSERT(pending_count_ > kMostScannedLeases ||
+                 due.size() ==
+                     std::min<size_t>(
+                         count, std::ranges::count_if(DueTimesByScan(*this, filter),
+                                                      [&](int64_t time) { return time <= now; })));
   return due;
 }
 
@@ -155,6 +183,7 @@ void PopQueue::NoteRejection(int64_t offset, PopFilter filter) {
   filters.push_back(filter);
   rejected_[filters].emplace(Find(offset)->due, offset);
   rejections_[offset] = std::move(filters);
+  RMQ_SIM_ASSERT(IsRejected(offset, filter));
 }
 
 // Call it before the lease changes.
@@ -200,6 +229,7 @@ void PopQueue::Put(const Lease& lease) {
   deadlines_.emplace_back(lease.due, lease.offset);
   std::ranges::push_heap(deadlines_, std::greater());
   Compact();
+  RMQ_SIM_ASSERT(*Find(lease.offset) == lease);
 }
 
 void PopQueue::Remove(int64_t offset) {
@@ -211,6 +241,7 @@ void PopQueue::Remove(int64_t offset) {
   lease.done = 1;
   --pending_count_;
   Compact();
+  RMQ_SIM_ASSERT(Find(offset) == nullptr);
 }
 
 void PopQueue::SkipTo(int64_t offset) {
@@ -239,6 +270,10 @@ void PopQueue::Compact() {
   RMQ_ASSERT(std::ssize(rejections_) <= pending_count_);
   // A lease that is in neither would never come due.
   RMQ_ASSERT(std::ssize(deadlines_) + std::ssize(rejections_) >= pending_count_);
+  RMQ_SIM_ASSERT(pending_count_ > kMostScannedLeases ||
+                 std::ranges::distance(pending()) == pending_count_);
+  RMQ_SIM_ASSERT(pending_count_ > kMostScannedLeases ||
+                 std::ranges::is_sorted(leases_, {}, &Lease::offset));
   const int64_t most = pending_count_ + pending_count_ / 2 + kFewDoneLeases;
   if (std::ssize(leases_) > most) {
     std::erase_if(leases_, [](const Lease& lease) { return lease.done != 0; });

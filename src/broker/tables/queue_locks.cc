@@ -109,6 +109,9 @@ void QueueLocks::ApplyChange(LocksChange change, const RecordInfo& record) {
   for (const MessageQueue& queue : change.grant) {
     const auto holder = holders.find(queue);
     if (holder != holders.end() && holder->second.granted_at >= change.seen_until) continue;
+    // META-11: a master gives no queue to a second client while the first one holds it.
+    RMQ_SIM_ASSERT(!record.own || holder == holders.end() ||
+                   holder->second.client_id == change.client_id || !IsHeld(holder->second));
     holders[queue] = {.client_id = change.client_id,
                       .granted_at = record.offset.value,
                       .until = clock_.Now() + kLockLifetime};
