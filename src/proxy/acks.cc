@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "base/assert.h"
+#include "base/sim_assert.h"
 #include "client/consumer/pop_call.h"
 #include "wire/header_codec.h"
 #include "wire/late_ack.h"
@@ -155,9 +157,13 @@ Outcome<void> AckCall::NoteAcked(int index, Result<wire::RemotingCommand>&& answ
 
 void AckCall::EndEntry(int index, const Outcome<void>& acked) {
   RMQ_ASSERT(open_count_ > 0);
+  RMQ_SIM_ASSERT(!response_->entries(index).has_status());  // An entry ends once.
   SetStatus(*response_->mutable_entries(index)->mutable_status(),
             acked.has_value() ? acked : RefuseOrEndRepeats(caller_, acked.error()));
   if (--open_count_ > 0) return;
+  RMQ_SIM_ASSERT(std::ranges::all_of(
+      response_->entries(),
+      [](const v2::AckMessageResultEntry& entry) { return entry.has_status(); }));
   SumUpEntries(*response_);
   AnswerWith(*caller_.call, *response_, {});
   for (int i = 0; i < response_->entries_size(); ++i) {

@@ -1,5 +1,7 @@
 #include "proxy/arrival_order.h"
 
+#include "base/sim_assert.h"
+
 namespace rmq::proxy {
 
 bool ArrivalOrder::HasWaiting(const Key& key) const {
@@ -12,6 +14,7 @@ ArrivalOrder::Place ArrivalOrder::Join(Key key) {
 }
 
 void ArrivalOrder::Proceed(const Place& place, UniqueFunction<void()> step) {
+  RMQ_SIM_ASSERT(!waiting_.at(place));
   waiting_.at(place) = std::move(step);
   for (;;) {
     const auto first = waiting_.lower_bound({place.first, 0});

@@ -8,6 +8,7 @@
 #include "access/response_proof.h"
 #include "base/assert.h"
 #include "base/marks.h"
+#include "base/sim_assert.h"
 
 namespace rmq::proxy {
 namespace {
@@ -169,6 +170,7 @@ void Brokers::Conclude(std::unique_ptr<Errand> errand, Result<wire::RemotingComm
 
 void Brokers::Pause(std::unique_ptr<Errand> errand) {
   paused_.push_back(std::move(errand));
+  RMQ_SIM_ASSERT(std::cmp_less_equal(paused_.size(), under_way_));
   if (!resume_.armed()) resume_.Arm(executor_.Now() + kPauseBetweenAttempts, [this] { Resume(); });
 }
 

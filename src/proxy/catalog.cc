@@ -6,6 +6,7 @@
 
 #include "access/refusal_log.h"
 #include "base/buggify.h"
+#include "base/sim_assert.h"
 #include "client/answer_error.h"
 #include "wire/admin_headers.h"
 #include "wire/assignment.h"
@@ -101,6 +102,7 @@ Catalog::Entry<Value> Catalog::Look(Table<Value>& table, const std::string& key,
       table.erase(std::ranges::find_if(table, [](const auto& e) { return !e.second.fetch; }));
     }
     found = table.try_emplace(key).first;
+    RMQ_SIM_ASSERT(table.size() <= kMostCatalogEntries);
   }
   found->second.fetch = std::make_shared<Fetch<Value>>();
   runtime_.executor().Spawn(gate_, "proxy catalog", [this, &table, key, load](Context& ctx) {
@@ -108,6 +110,7 @@ Catalog::Entry<Value> Catalog::Look(Table<Value>& table, const std::string& key,
     Result<Value> loaded = load(*this, limited, key);
     Entry<Value>& entry = table.at(key);
     const auto fetch = std::exchange(entry.fetch, nullptr);
+    RMQ_SIM_ASSERT(fetch != nullptr);  // A key has one fetch at a time.
     entry.fetched = ctx.Now();
     if (loaded.has_value()) {
       entry.value = *loaded;

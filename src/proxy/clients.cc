@@ -26,6 +26,16 @@ size_t BytesOfSubscription(const std::string& topic, const v2::FilterExpression&
   return kBytesOfAnEntry + topic.size() + filter.expression().size();
 }
 
+// What the subscriptions and the published topics of `client` are charged with.
+size_t RecountBytesOf(const Client& client) {
+  size_t bytes = 0;
+  for (const auto& [topic, subscription] : client.subscriptions) {
+    bytes += BytesOfSubscription(topic, subscription.filter);
+  }
+  for (const std::string& topic : client.published_topics) bytes += kBytesOfAnEntry + topic.size();
+  return bytes;
+}
+
 }  // namespace
 
 ClientPtr Clients::Enter(const http2::Call& call, std::string_view user) {
@@ -91,6 +101,7 @@ void Clients::RemoveSilent() {
   std::vector<ClientPtr> silent;
   for (const auto& [key, client] : by_key_) {
     RMQ_ASSERT(!client->gone);
+    RMQ_SIM_ASSERT(client->charged_bytes == RecountBytesOf(*client));
     const bool is_silent = clock_.Now() - client->last_call > kLongestSilence;
     if (is_silent && !client->has_telemetry()) silent.push_back(client);
   }

@@ -177,6 +177,11 @@ void Holders::RemoveLapsed() {
   for (const auto& [key, pool] : pools_) {
     for (const auto& [place, holder] : pool.by_place) {
       RMQ_ASSERT(holder->place_ == place);
+      RMQ_SIM_ASSERT(holder->state_ != Holder::State::kAbandoned);
+      RMQ_SIM_ASSERT(std::ranges::all_of(holder->unsettled_, [&](const Holder::Delivery& delivery) {
+        return pool.by_delivery.contains(delivery) && pool.by_delivery.at(delivery) == holder;
+      }));
+      RMQ_SIM_ASSERT(!std::ranges::contains(pool.spare_numbers, holder->number_));
       const milliseconds lasts = holder->is_renewed() ? milliseconds(kLongestHeldLease) : lease_;
       if (clock_.Now() - holder->since_ > lasts) lapsed.push_back(holder);
     }

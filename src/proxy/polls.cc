@@ -186,6 +186,8 @@ void Polls::SetTimes(Poll& poll, const v2::ReceiveMessageRequest& request) const
           : std::clamp<nanoseconds>(left - poll.caller.client->request_timeout / 2, {}, longest);
   poll.ends = now + std::min(wanted, left - margin);
   poll.gives_up = std::min(poll.ends + kWaitForLastPop, now + (left - margin / 2));
+  RMQ_SIM_ASSERT(poll.ends <= poll.gives_up);
+  RMQ_SIM_ASSERT(poll.gives_up <= std::max(poll.caller.call->deadline(), now));
 }
 
 // A simple consumer asks one broker about one topic at a time, and must not wait there while
@@ -242,6 +244,7 @@ wire::RemotingCommand Polls::MakePop(const Poll& poll) {
 
 void Polls::Pop(const PollPtr& poll) {
   RMQ_ASSERT(!poll->answered);
+  RMQ_SIM_ASSERT(open_.contains({poll->caller.client->number, poll->number}));
   poll->tickets.clear();
   if (!poll->caller.call->has_room()) return GoOn(poll);
   const Tick now = executor_.Now();

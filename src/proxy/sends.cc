@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 #include <span>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/hash.h"
@@ -318,6 +320,7 @@ void Sends::TakeAlong(Send& send, std::deque<SendPtr>& waiting) {
         next.caller.principal != send.caller.principal) {
       return;
     }
+    RMQ_SIM_ASSERT(next.messages.front().message_group == send.messages.front().message_group);
     RMQ_REACHED("proxy: a send takes a later one along");
     send.messages.append_range(next.messages);
     send.deadline = std::max(send.deadline, next.deadline);
@@ -331,6 +334,8 @@ void Sends::BeginRun(SendPtr send) {
   if (stored == send->messages.size()) return Conclude(*send, {});
   if (stored == 0) parts_.clients.NotePublishing(*send->caller.client, send->topic_name);
   send->run = FirstRun(MessageRun(send->messages).subspan(stored), parts_.config);
+  RMQ_SIM_ASSERT(send->run.size() == 1 ||
+                 std::cmp_less_equal(SizeOf(send->run), parts_.config.max_body_bytes));
   send->began = parts_.runtime.executor().Now();
   send->attempts_left = send->topic->brokers.size();
   send->declined.clear();
@@ -343,8 +348,11 @@ void Sends::Attempt(SendPtr send) {
   const TopicInfo& topic = *send->topic;
   RMQ_SOMETIMES("proxy: a send goes to another broker", send->attempts_left < topic.brokers.size());
   --send->attempts_left;
+  RMQ_SIM_ASSERT(std::transform_reduce(topic.brokers.begin(), topic.brokers.end(), int64_t{0},
+                                       std::plus(), WritableQueueCount) == topic.write_queue_count);
   send->target = ChooseTarget(parts_, topic, send->run.front(), send->declined);
   RMQ_SIM_ASSERT(send->target.queue_id < WritableQueueCount(*send->target.broker));
+  RMQ_SIM_ASSERT(!std::ranges::contains(send->declined, send->target.broker));
   RMQ_SIM_ASSERT(std::ranges::all_of(send->run, [&](const CheckedMessage& message) {
     return message.message_group == send->run.front().message_group;
   }));
@@ -422,6 +430,8 @@ void Sends::Conclude(Send& send, Outcome<void> sent) {
     SetStatus(*entry.mutable_status(), sent);
     entry.set_message_id(message.id);
   }
+  RMQ_SIM_ASSERT(std::ranges::equal(response.entries(), send.messages, {},
+                                    &v2::SendResultEntry::message_id, &CheckedMessage::id));
   // The entries of the sends that it took along follow its own.
   int own_count = response.entries_size();
   for (const SendPtr& other : send.taken_along)
