@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "wire/light_queues.h"
@@ -67,6 +68,7 @@ Result<void> FloorKeeper::SettleQueue(Context& ctx, const ConsumeQueueStore::Que
   } else if (found.at > floor || found.front < floor) {
     const uint64_t life = queue->life();
     RMQ_TRY(const ConsumeQueueStore::Front front, state_.queues->FindFloor(ctx, queue, floor));
+    RMQ_BUGGIFY_PAUSE(ctx, "store: the search for a low watermark is slow");
     if (queue->life() != life) return Fail(ErrorCode::kUnavailable, "the queue was cut meanwhile");
     found = {.at = floor, .min = front.min, .front = front.position};
   }

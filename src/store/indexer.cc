@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "store/log/log_scanner.h"
@@ -178,6 +179,7 @@ Result<std::vector<CommitLogOffset>> Indexer::FindIndexed(
   for (int attempt = 0; attempt < kMostIndexSearches; ++attempt) {
     RMQ_TRY(WaitFor(ctx, until));
     RMQ_TRY(std::vector<CommitLogOffset> found, find());
+    RMQ_BUGGIFY_PAUSE(ctx, "store: the index changes after a search");
     if (!IsBehind(until)) return found;
     state_.published.NotifyAll();  // Wakes Run.
   }

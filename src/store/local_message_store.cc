@@ -215,6 +215,7 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
   Truncation truncation(state_);
   if (end < state_.log->min_offset()) RMQ_TRY(truncation.DropExpired(ctx));
   state_.positions.HideFrom(end);
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a cut has hidden messages that still have queue entries");
   RMQ_TRY(state_.queues->TruncateTo(ctx, end));
   RMQ_TRY(const WallTime last_time, truncation.NewestTime(ctx));
   RMQ_TRY(truncation.To(ctx, {.end = end,
@@ -425,6 +426,7 @@ Result<int> LocalMessageStore::CleanExpiredQueues(Context& ctx, const QueuePredi
   }
   if (unused.empty()) return 0;
   RMQ_TRY(checkpointer_.PrepareRemoval(ctx));
+  RMQ_BUGGIFY_PAUSE(ctx, "store: expired queues are removed late");
   const Result<int> removed =
       state_.queues->RemoveQueues(ctx, unused, may_go, [&](const ConsumeQueue& queue) {
         RMQ_LOG_EVENT(state_.runtime.log(), kInfo, "store", "store.queue-removed",

@@ -112,9 +112,11 @@ Result<void> MessageReader::Load(Context* ctx, const GetRequest& request,
     RMQ_SOMETIMES("store: scattered messages are fetched ahead", !later.empty());
     state_.log->Prefetch(later);
   }
+  const bool reads_along =
+      reads_file && !RMQ_BUGGIFY("store: a message is read without its neighbours");
   RMQ_TRY(records_.Load(
       ctx, unit.offset, static_cast<size_t>(unit.size), cursor.block,
-      reads_file ? EndOfNeighbours(unit, cursor.ahead, request.filter) : unit.offset));
+      reads_along ? EndOfNeighbours(unit, cursor.ahead, request.filter) : unit.offset));
   if (request.offloads && cursor.block.from_file) VerifyAhead(*ctx, request, unit, cursor);
   return {};
 }

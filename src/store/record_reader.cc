@@ -41,12 +41,15 @@ Result<void> RecordReader::Load(Context* ctx, CommitLogOffset at, size_t size, B
   }
   if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
   const int64_t wanted = std::max(static_cast<int64_t>(size), until.value_or(at) - at + kReadAlong);
-  if (const Block* shared = until.has_value() ? FindShared(at, size) : nullptr) {
+  const bool may_share =
+      until.has_value() && !RMQ_BUGGIFY("store: a read misses the shared blocks");
+  if (const Block* shared = may_share ? FindShared(at, size) : nullptr) {
     RMQ_REACHED("store: a reader finds what another has read");
     block = *shared;
     block.shared = true;
   } else {
     const uint64_t resets = state_.hot.resets();
+    RMQ_BUGGIFY_PAUSE(*ctx, "store: a read of a log file is slow");
     RMQ_TRY(block, ReadFile(*ctx, at, size, std::min(wanted, readable)));
     if (until.has_value() && resets == state_.hot.resets()) Share(block);
   }

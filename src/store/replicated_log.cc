@@ -326,6 +326,7 @@ Result<void> ReplicatedLog::AwaitRepair(Context& ctx, CommitLogOffset at) {
 Result<size_t> ReplicatedLog::Mend(Context& ctx, CommitLogOffset at, Slice bytes) {
   RMQ_TRY(const WholeRecords whole, SplitRecords(*state_.log, at, bytes));
   if (whole.size == 0) return 0;
+  RMQ_BUGGIFY_PAUSE(ctx, "store: the repair of a byte range is late");
   RMQ_TRY(const auto indexing, indexer_.Lock(ctx));
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   const CommitLogOffset end = at + static_cast<int64_t>(whole.size);

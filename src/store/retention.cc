@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "runtime/log_event.h"
@@ -172,6 +173,7 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
   const CommitLogOffset end = state_.log->min_offset() + state_.log->file_size();
   RMQ_TRY(const bool promised, IsPromised(ctx, end));
   if (!promised) return false;
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a log file is removed late");
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   // The log may have been truncated meanwhile.
   if (state_.disk.Plan().deletion != reason || end > checkpointer_.promised() ||

@@ -1,6 +1,7 @@
 #include "store/files/open_files.h"
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 
 namespace rmq::store {
@@ -18,6 +19,7 @@ std::shared_ptr<runtime::File> OpenFiles::Add(Key key, std::shared_ptr<runtime::
   files_.emplace(key, Entry{.file = file, .used = used_.begin()});
   RMQ_SOMETIMES("store: a file is closed to open another", files_.size() > limit_);
   if (files_.size() > limit_) Forget(used_.back());
+  if (files_.size() > 1 && RMQ_BUGGIFY("store: a file is closed early")) Forget(used_.back());
   RMQ_ASSERT(used_.size() == files_.size());
   return file;
 }

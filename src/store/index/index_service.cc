@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "runtime/log_event.h"
@@ -331,10 +332,12 @@ std::optional<IndexService::Keys> IndexService::TakeRemembered() {
   Keys taken = std::exchange(remembered_, {});
   // It may have failed to put some of them, or they have expired.
   if (taken.begin < indexed_ || taken.begin == taken.end) return std::nullopt;
+  if (RMQ_BUGGIFY("store: the index reads its keys from the log")) return std::nullopt;
   return taken;
 }
 
 Result<void> IndexService::Put(Context& ctx, const Keys& keys) {
+  RMQ_BUGGIFY_PAUSE(ctx, "store: keys are put into the index late");
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   // The newest file is gone, and its messages come again.
   if (keys.begin != indexed_ || needs_repair()) return {};

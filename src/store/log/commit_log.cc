@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "runtime/remove_file.h"
@@ -142,6 +143,7 @@ Result<std::shared_ptr<File>> CommitLog::FileOf(Context& ctx, CommitLogOffset at
   const CommitLogOffset begin = FileBegin(at);
   if (auto open = FindOpen(begin)) return open;
   RMQ_TRY(auto opened, directory_->Open(ctx, OffsetFileName(begin.value), OpenMode::kReadWrite));
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a log file is opened slowly");
   RMQ_SOMETIMES("store: a log file expired while it was being opened", !HasFile(at));
   // Another fiber may have been faster, or retention may have taken the file away.
   if (!HasFile(at)) return Fail(ErrorCode::kNotFound, fmt::format("{}: no such file", Place(at)));
@@ -162,6 +164,7 @@ void CommitLog::Forget(CommitLogOffset begin) {
 
 Result<void> CommitLog::PrepareFile(Context& ctx, CommitLogOffset at) {
   if (HasFile(at) && at != FileBegin(at)) return {};
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a log file is made late");
   RMQ_TRY(const auto making, making_.Lock(ctx));
   if (HasFile(at)) {
     RMQ_TRY(const bool removed, WasRemoved(ctx, at));

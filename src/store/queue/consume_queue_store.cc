@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "store/files/concurrently.h"
@@ -279,6 +280,7 @@ Result<std::vector<ConsumeQueueStore::Front>> ConsumeQueueStore::FindFronts(
       files_.NoteDamage();
     }
   }
+  RMQ_BUGGIFY_PAUSE(ctx, "store: queues grow while their start offsets are sought");
   return fronts;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "store/files/failing_pages.h"
@@ -116,6 +117,7 @@ Result<std::optional<QueuePages::Page>> QueuePages::TryReadPage(Context& ctx, co
   // It is taken now, because the page may grow while the disk is read.
   const std::optional<uint32_t> expected = checksums_.Of(*queue, at);
   page.bytes.resize(static_cast<size_t>(end - page.begin) * kUnitSize);
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a page of a queue is read slowly");
   const Result<void> read =
       runtime::ReadFully(ctx, **file, layout_.BytesBefore(page.begin, number), page.bytes);
   if (read.has_value() && expected == wire::Crc32(page.bytes)) return page;
@@ -360,6 +362,7 @@ Result<void> QueuePages::WriteEntries(Context& ctx, const QueueRef& queue, Queue
   // A copy: the window may grow, and so move, during the write.
   const Slice entries = queue->window().Range(from, to);
   const std::vector<std::byte> raw(entries.begin(), entries.end());
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a queue grows while it is written");
   Result<void> written = runtime::WriteFully(ctx, *file, at, Slice(raw));
   if (!written.has_value()) {
     RMQ_REACHED("store: the units of a queue can't be written");

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/bytes.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
@@ -178,6 +179,7 @@ Result<void> TimerLog::WriteTo(Context& ctx, int64_t until) {
   if (until <= written_) return {};
   // A copy: units are appended meanwhile.
   const std::vector<std::byte> bytes(tail_.begin(), tail_.begin() + (until - written_));
+  RMQ_BUGGIFY_PAUSE(ctx, "timers: the timer log grows while it is written");
   for (int64_t at = written_; at < until;) {
     const int64_t size = std::min(SpaceLeft(at), until - at);
     const Slice part =

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "runtime/log_event.h"
@@ -222,6 +223,7 @@ Result<std::vector<DueTimer>> TimerStore::Due(Context& ctx, size_t max) {
     // The clock is read first: every mark that has come in time for these slots is taken below.
     const int64_t now = NowSlot();
     RMQ_TRY(TakeArrivals(ctx));
+    RMQ_BUGGIFY_PAUSE(ctx, "timers: records arrive before slots are opened");
     if (!opened_.has_value()) RMQ_TRY(RemakeIfDamaged(ctx, OpenSlots(ctx, now)));
     if (!opened_.has_value()) break;
     RMQ_TRY(ReadMessages(ctx, max, due));
@@ -479,6 +481,7 @@ Result<void> TimerStore::Flush(Context& ctx) {
   counts.Subtract(state_.recounted);
   if (opened_.has_value()) counts.Subtract(opened_->counted);
   changed_ = false;
+  RMQ_BUGGIFY_PAUSE(ctx, "timers: the wheel changes during a checkpoint");
   Result<void> written = WriteFiles(ctx, next, pages, counts.ToJson(next.version));
   if (!written.has_value()) {
     RMQ_REACHED("timers: a checkpoint can't be written");

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "runtime/log_event.h"
@@ -353,6 +354,7 @@ Result<void> Appender::BlankTorn(Context& ctx) {
 
 // The place of the next batch exists and holds zeros.
 Result<void> Appender::PrepareTail(Context& ctx) {
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a batch waits long for its place");
   RMQ_TRY(WaitForRoom(ctx));
   RMQ_TRY(BlankTorn(ctx));
   Result<void> prepared = state_.log->PrepareFile(ctx, state_.positions.written());
@@ -604,6 +606,7 @@ void Appender::EndFile() {
 void Appender::OfferToFollowers(Context& ctx, const Batch& batch) {
   const bool ends_file = state_.log->FileBegin(batch.end) == batch.end;
   if (writing() != Writing::kWithQuorum || !withdrawn_ || ends_file) return;
+  if (RMQ_BUGGIFY("store: a leader writes a batch before it offers it")) return;
   if (batch.needs_sync) sync_wanted_ = batch.end;
   state_.positions.OfferUnwritten(batch.end);
   state_.offered_moved.NotifyAll();
@@ -623,6 +626,7 @@ void Appender::WithdrawFromFollowers(Batch& batch, const Error& error) {
 
 Result<void> Appender::Write(Context& ctx, const Batch& batch) {
   OfferToFollowers(ctx, batch);
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a write to the log is slow");
   slices_.clear();
   state_.hot.Gather(batch.begin, slices_);
   // Of the blank that ends a file, only the head is written.
@@ -703,6 +707,7 @@ void Appender::MakeNextFileAhead() {
     return;
   }
   ahead_tried_ = next;
+  if (RMQ_BUGGIFY("store: the next log file is not made ahead")) return;
   state_.executor.Spawn(*gate_, "store make file", [this, next](Context& ctx) {
     const Result<void> made = state_.log->PrepareFile(ctx, next);
     RMQ_SOMETIMES("store: the next log file can't be made ahead of time", !made.has_value());
@@ -749,6 +754,7 @@ Result<void> Appender::SyncLog(Context& ctx) {
   const WallTime time = state_.written_time;
   if (IsMuchUnsynced()) pacer_.SyncBegan(ctx.Now(), UnsyncedBytes());
   const Result<void> synced = state_.log->Sync(ctx, state_.positions.synced(), target);
+  RMQ_BUGGIFY_PAUSE(ctx, "store: the log grows during a sync");
   pacer_.SyncEnded(ctx.Now());
   if (!synced.has_value()) {
     if (MayHaveLostData(synced)) FailStore(synced.error());

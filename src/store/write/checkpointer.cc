@@ -115,6 +115,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   if (state_.queues->unwritten_count() > 0) snapshot.reset();
   RMQ_TRY(SaveQueueSnapshot(ctx, snapshot));
   RMQ_TRY(positions.checksums, SaveChecksums(ctx, checksums));
+  RMQ_BUGGIFY_PAUSE(ctx, "store: a checkpoint is written late");
   // The lock has kept truncation and retention out since the positions were taken.
   RMQ_ASSERT(positions.log_durable <= state_.positions.synced());
   RMQ_ASSERT(positions.queues_durable <= state_.positions.readable());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 
@@ -28,7 +29,7 @@ void CommitQueue::Add(WriteBatch batch, bool is_copy) {
   RMQ_ASSERT(batch.end == state_.positions.written());
   RMQ_ASSERT(batch.begin == (batches_.empty() ? state_.positions.readable() : batches_.back().end));
   RMQ_ASSERT(!is_copy || batch.answers.empty());  // A copy has no sender here.
-  if (is_copy && MayDefer(batch)) {
+  if (is_copy && MayDefer(batch) && !RMQ_BUGGIFY("store: a follower dispatches a copy at once")) {
     RMQ_REACHED("store: a follower defers the dispatch of a copy");
     if (!defers())
       dispatch_due_.Arm(batch.written_at + kDispatchDelay, [this] { ReleaseCommitted(); });
