@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "controller/heartbeat_decoder.h"
 
 namespace rmq::controller {
@@ -43,6 +44,7 @@ Result<void> Group::Change(Context& ctx, const std::function<StoredGroup(StoredG
   RMQ_ASSERT(!next.witness.in_sync.has_value() || !stored_.witness.in_sync.has_value() ||
              !stored_.witness.in_sync->IsLaterThan(*next.witness.in_sync));
   has_file_ = true;  // A failed write may leave one, too.
+  RMQ_BUGGIFY_PAUSE(ctx, "controller: a record is saved slowly");
   if (Result<void> saved = store_.Save(ctx, next); !saved.has_value()) {
     ++failed_write_count_;
     return saved;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "access/response_proof.h"
+#include "base/buggify.h"
 #include "base/sim_assert.h"
 #include "controller/heartbeat_decoder.h"
 #include "runtime/log_event.h"
@@ -137,6 +138,7 @@ StoredGroup HeartbeatProcessor::Apply(Group& group, StoredGroup stored,
 Result<void> HeartbeatProcessor::Store(Context& ctx, Group& group,
                                        const raft::Heartbeat& heartbeat) {
   raft::WitnessRecord before;
+  RMQ_BUGGIFY_PAUSE(ctx, "controller: a heartbeat waits long for its turn");
   const Result<void> changed = group.Change(ctx, [&](StoredGroup stored) {
     before = stored.witness;
     return Apply(group, std::move(stored), heartbeat);

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "ha/log_server.h"
@@ -164,6 +165,7 @@ Result<void> DLedgerMode::RunRounds(Context& ctx, const raft::Configuration& con
     RMQ_SIM_ASSERT(sent->pre_vote ||
                    (node().state.term == sent->term && node().state.voted_for == sent->candidate));
     RMQ_TRY(node().Save(ctx));
+    RMQ_BUGGIFY_PAUSE(ctx, "ha: a candidate asks for its votes late");
     RequestVotes(ctx, configuration, *sent, is_transfer);
   }
   return {};

@@ -250,6 +250,7 @@ Result<void> LogCopier::Truncate(Context& ctx, const CommonPrefix& common) {
         [&](raft::LogIntegrity& integrity) { integrity.SuspectUntil(described_.log.end); });
     RMQ_TRY(node_.Save(ctx));
   }
+  RMQ_BUGGIFY_PAUSE(ctx, "ha: a replica cuts its log late");
   RMQ_TRY(node_.host.LogWillBeCut(ctx));
   RMQ_ASSERT(!node_.leads);  // A master only appends to its log.
   RMQ_ASSERT(node_.truncation_count % 2 == 0);
@@ -268,6 +269,7 @@ Result<void> LogCopier::AdoptEpochs(Context& ctx) {
   if (adopted_ == count) return {};
   RMQ_TRY(node_.log.Settle(ctx));
   RMQ_TRY(node_.store.Sync(ctx));
+  RMQ_BUGGIFY_PAUSE(ctx, "ha: a replica adopts an epoch late");
   // HA-26: this member may lead before it has the record of the loss.
   const auto adopted = std::span(epochs).first(count);
   const bool is_at_loss = std::ranges::any_of(adopted, [&](const Epoch& epoch) {
@@ -349,6 +351,7 @@ Result<void> LogCopier::Step(Context& ctx) {
   }
   RMQ_TRY(added);
   RMQ_SIM_ASSERT(assembler_.next() == request.from + std::ssize(reply.body.view()));
+  RMQ_BUGGIFY_PAUSE(ctx, "ha: a replica acknowledges its copy late");
   if (reply.sync) RMQ_TRY(node_.store.Sync(ctx));
   RMQ_ASSERT(!reply.sync || node_.log.held() == node_.log.written());
   node_.log.Commit(CommitLogOffset{reply.committed});

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "ha/java_wire.h"
@@ -149,6 +150,7 @@ Result<void> LogServer::Admit(Context& ctx, Connection& connection, const Reques
   if (request.type == RequestType::kVote || request.type == RequestType::kSaved) {
     reply.sender = node_.Introduce();
   }
+  RMQ_BUGGIFY_PAUSE(ctx, "ha: a member's request is examined late");
   RMQ_TRY(mode_.OnRequest(ctx, request, reply));
   if (request.from_replica && !node_.leads) return Fail(ErrorCode::kUnavailable, "it is no master");
   if (request.type == RequestType::kDescribe) {
@@ -228,7 +230,8 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
                                          .is_registered = request.registered,
                                          .notes = connection.notes,
                                          .heard = now});
-  connection.is_spare = node_.replicas.IsSpare(request.member);
+  connection.is_spare = node_.replicas.IsSpare(request.member) &&
+                        !RMQ_BUGGIFY("ha: a spare replica is served at once");
 }
 
 Result<void> LogServer::Describe(Reply& reply) const {
@@ -288,6 +291,7 @@ Result<Bytes> LogServer::TakeSnapshot(Context& ctx, const Request& request) {
     if (node_.log.writing() == store::Writing::kRefused) {
       node_.log.Commit(CommitLogOffset{request.until});
     }
+    RMQ_BUGGIFY_PAUSE(ctx, "ha: a snapshot is taken late");
     RMQ_TRY(node_.host.ApplyCommitted(ctx));
     RMQ_TRY(CheckSameLog(request));
   }
@@ -338,6 +342,7 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
     connection.throttle.Sent(ctx.Now(), reply.body.size());
     connection.last_bytes_sent = ctx.Now();
   }
+  RMQ_BUGGIFY_PAUSE(ctx, "ha: the log changes during a fetch");
   if (mode_.HasNewEpoch(request)) {
     reply = {.new_epoch = true};
     return {};

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "ha/election_state.h"
@@ -92,6 +93,7 @@ Result<void> Node::Save(Context& ctx) {
                  now.epochs.back().begin <= store.Stats().flushed_offset.value);
   const bool is_new = now != saved_;
   saved_ = {.term = -1};  // Forces the next Save to write: a failed one may have replaced the file.
+  RMQ_BUGGIFY_PAUSE(ctx, "ha: the state of a member changes while it is saved");
   const Result<void> written = WriteReplicaState(ctx, *primary_, now, integrity_now);
   // The store of an earlier release starts on a disk that has no room for a primary file.
   if (!written.has_value() && (is_new || written.error().code() != ErrorCode::kNoSpace))
