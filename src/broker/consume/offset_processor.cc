@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "broker/consume/offset_values.h"
 #include "broker/tables/undo.h"
@@ -47,7 +48,8 @@ Answer OffsetProcessor::QueryConsumerOffset(Request& request) {
   if (!header.set_zero_if_not_found.value_or(true)) return AnswerNewGroup(request, std::nullopt);
   starts_.NoteStart(header.consumer_group, header.topic);
   const int64_t min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value;
-  if (min == 0 && store_.InMemory(store_.MinCommitLogOffset())) {
+  if (min == 0 && store_.InMemory(store_.MinCommitLogOffset()) &&
+      !RMQ_BUGGIFY("broker: the start of a new consumer group is read from its queue")) {
     return AnswerNewGroup(request, QueueOffset{0});
   }
   return dispatcher_.InFiber(std::move(request), kQueueReadTimeout,
@@ -94,6 +96,7 @@ Result<void> OffsetProcessor::BeginInAllQueues(Context& ctx, const std::string& 
     RMQ_TRY(
         const auto start,
         StartWithoutOffset(ctx, {.consumer_group = group, .topic = topic, .queue_id = queue_id}));
+    RMQ_BUGGIFY_PAUSE(ctx, "broker: a queue that no member reads gets its offset late");
     // The topic may have been deleted and made again during the reads.
     if (!lacks_offset(queue_id) || store_.MaxOffset(topic, queue_id).value_or(QueueOffset{}) < end)
       continue;
@@ -158,7 +161,8 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
 
 Answer OffsetProcessor::GetMaxOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetMaxOffsetRequestHeader>());
-  if (store::IsAllCommitted(store_)) {
+  if (store::IsAllCommitted(store_) &&
+      !RMQ_BUGGIFY("broker: the end of a queue is found in a fiber")) {
     const QueueOffset max = store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{});
     return request.OkWith(wire::GetMaxOffsetResponseHeader{.offset = max.value});
   }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/parse_integer.h"
 #include "base/sim_assert.h"
@@ -134,6 +135,7 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
     });
   }
   while (round->unanswered > 0) RMQ_TRY(round->answered.Wait(ctx));
+  RMQ_BUGGIFY_PAUSE(ctx, "broker: the delivery of timed messages is noted late");
   for (size_t i = 0; i < due.size(); ++i) {
     if (round->stored[i]) timers_->Delivered(due[i]);
     if (round->stored[i] && !topics[i].empty()) stats_.traffic.TimerDelivered(topics[i]);

@@ -215,7 +215,9 @@ Answer Transactions::End(Context& ctx, Request& request) {
   if (place >= store_.MaxCommitLogOffset()) RMQ_TRY(WaitUntilReadable(ctx, store_));
   // The place of an open transaction is known, which saves a read of its queue.
   const auto open = open_.find(header.tran_state_table_offset);
-  const bool is_known = open != open_.end() && open->second.at == place;
+  const bool is_known =
+      open != open_.end() && open->second.at == place &&
+      !RMQ_BUGGIFY("broker: the place of a half message is looked up in its queue");
   const auto record = is_known ? store_.MessageAt(ctx, place) : AwaitMessageAt(ctx, store_, place);
   if (!record.has_value()) {
     RMQ_REACHED("broker: a transaction ends whose message is gone");
@@ -301,6 +303,7 @@ Result<bool> Transactions::EndedEarlier(Context& ctx, const wire::StoredMessage&
   intake_.Redirect(committed);
   RMQ_TRY(const store::MessageToStore given_up, GivenUpMessage(half));
   open.ending = true;
+  RMQ_BUGGIFY_PAUSE(ctx, "broker: the search for an earlier end of a transaction is slow");
   Result<bool> ended = earlier_->Has(ctx, committed, half.store_time);
   if (ended.has_value() && !*ended) ended = earlier_->Has(ctx, given_up, half.store_time);
   if (ended.has_value() && !*ended && MentionsTimer(half.properties)) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/buggify.h"
 #include "base/sim_assert.h"
 #include "wire/name_rules.h"
 
@@ -17,7 +18,7 @@ std::expected<RequestRates::Charges, std::string> RequestRates::Check(const Name
   if (limits_.Refresh()) busy_until_.clear();
   Charges charges;
   if (empty()) return charges;
-  if (now >= next_sweep_) {
+  if (now >= next_sweep_ || RMQ_BUGGIFY("broker: rates are swept early")) {
     std::erase_if(busy_until_, [&](const auto& entry) { return entry.second <= now; });
     next_sweep_ = now + kRateBurst;
   }

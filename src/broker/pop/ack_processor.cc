@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "base/text.h"
@@ -76,7 +77,8 @@ Result<void> AckProcessor::Acknowledge(const Receipt& receipt) {
     SubmitAcks();
     acked_queue_ = receipt.queue;
   } else if (acked_offsets_.size() == kMostDoneOfOneChange ||
-             std::ranges::find(acked_offsets_, receipt.offset) != acked_offsets_.end()) {
+             std::ranges::find(acked_offsets_, receipt.offset) != acked_offsets_.end() ||
+             RMQ_BUGGIFY("broker: the acks of a run are submitted apart")) {
     SubmitAcks();
   }
   RMQ_TRY(const Lease* lease, Find(receipt));

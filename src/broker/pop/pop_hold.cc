@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/hash.h"
 #include "base/sim_assert.h"
 
@@ -26,6 +27,7 @@ void PopHold::Add(PopRequest pop, Tick deadline) {
   ++line.count;
   ++count_;
   ExpireAt(std::max(deadline, executor_.Now() + kFirstAttemptTimeout), line, line.untried, held);
+  if (RMQ_BUGGIFY("broker: held pops are woken without a cause")) line.is_woken = true;
   StartFiber(line);
 }
 
@@ -91,6 +93,7 @@ bool PopHold::TryFirst(Context& ctx, Line& line, Lane& from) {
   Request& request = held->pop.request;
   const bool has_waited = &from != &line.untried;
   if (has_waited) request.Resumed(ctx.Now());
+  RMQ_BUGGIFY_PAUSE(ctx, "broker: a pop is tried late");
   if (!request.connection()->closed() && ctx.Check().has_value()) {
     Context timed = ctx.WithTimeout(kPopAttemptTimeout);
     line.retry_at = std::min(line.retry_at, attempt_(timed, held->pop));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/hash.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
@@ -173,6 +174,7 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
   if (std::ranges::all_of(targets, has_state)) return {};
   if (metadata_.topics().IsLightQueue(targets.front().topic)) return BeginLight(ctx, targets);
   RMQ_TRY(const auto start_elsewhere, StartElsewhere(ctx, pop));
+  RMQ_BUGGIFY_PAUSE(ctx, "broker: the first pop of a queue is slow");
   RMQ_TRY(answers_.CheckRoom());
   // No reset and no deletion comes between the look at the offsets and this record.
   RMQ_TRY(const auto changing, metadata_.LockChanges(ctx));
@@ -200,6 +202,7 @@ Result<void> PopPicker::BeginLight(Context& ctx, const std::vector<PopTarget>& t
   if (std::ranges::none_of(targets, lacks_state, &PopTarget::key)) return {};
   RMQ_TRY(answers_.CheckRoom());
   for (const PopTarget& target : targets) unbegun_.insert(target.key);
+  RMQ_BUGGIFY_PAUSE(ctx, "broker: the first pop of a light queue is slow");
   RMQ_TRY(const auto changing, metadata_.LockChanges(ctx));
   std::vector<QueueChange> states;
   for (const std::string& key : std::exchange(unbegun_, {})) {
@@ -476,6 +479,7 @@ Result<PopPicker::Redelivery> PopPicker::DeadLetter(Picking& picking, const PopT
   if (!target.is_light()) message.topic = picking.pop.topic;
   const Result<void> stored =
       retries_.DeadLetter(picking.ctx, picking.pop.consumer_group, message, attempts);
+  RMQ_BUGGIFY_PAUSE(picking.ctx, "broker: a lease changes while its dead letter is stored");
   RMQ_TRY(answers_.CheckRoom());
   const Lease* current = FindLease(target, offset);
   if (current == nullptr) return Redelivery::kDone;

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <string>
 
+#include "base/buggify.h"
 #include "wire/message.h"
 #include "wire/name_rules.h"
 
@@ -61,6 +62,7 @@ Result<void> RetryMover::Move(Context& ctx, const PopTarget& queue) {
       if (popped != nullptr && offset < popped->next() && popped->Find(offset) == nullptr) continue;
       RMQ_TRY(retries_.Retry(ctx, group, message));
     }
+    RMQ_BUGGIFY_PAUSE(ctx, "broker: a retry is moved slowly");
     RMQ_TRY(leases.CheckRoom());
     if (committed() != before) return {};  // An ack, a reset or a deletion has come.
     metadata_.offsets().Commit(group, queue.topic, queue.queue_id, got.next_begin);

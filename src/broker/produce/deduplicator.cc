@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/hash.h"
 #include "base/marks.h"
 #include "base/parse_integer.h"
@@ -244,6 +245,7 @@ void Deduplicator::Examine(Context& ctx, const std::shared_ptr<TakenSends>& run,
   RMQ_ASSERT(run->taken[index].dedup.is_suspect);
   Context timed = ctx.WithTimeout(kExamineTimeout);
   const std::span<store::PutView> put = std::span(run->puts).subspan(index, 1);
+  RMQ_BUGGIFY_PAUSE(timed, "broker: a repeated send is examined late");
   const Result<bool> is_repeat = FindFirst(timed, *run, index);
   RMQ_ASSERT(suspect_count_ > 0);
   --suspect_count_;

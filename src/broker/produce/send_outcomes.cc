@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "broker/intake/sent_sizes.h"
@@ -202,7 +203,8 @@ void SendOutcomes::Decided(TakenSends& run, std::span<store::PutView> puts) {
                                  /*waits=*/puts[i].message.topic != send.header.topic);
     }
     if (send.is_oneway) continue;
-    if (taken[i].makes_topic || !wire::SendAnswers::IsUsual(send, place)) {
+    if (taken[i].makes_topic || !wire::SendAnswers::IsUsual(send, place) ||
+        RMQ_BUGGIFY("broker: a send gets a response of its own")) {
       ReplyOnItsOwn(run, taken[i], place);
       continue;
     }

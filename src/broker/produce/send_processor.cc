@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/parse_integer.h"
 #include "base/sim_assert.h"
@@ -171,7 +172,8 @@ SendProcessor::Verdict SendProcessor::Take(wire::Send& send, Taking& taking) {
   if (auto refusal = intake_.CheckLoad(taking.load)) return refusal;
   TakenSend taken{.send = &send};
   const wire::TopicConfig* topic = taking.topic;
-  if (topic == nullptr || topic->topic_name != header.topic) {
+  if (topic == nullptr || topic->topic_name != header.topic ||
+      RMQ_BUGGIFY("broker: a send looks its topic up again")) {
     taking.topic = nullptr;
     taking.window = {};
     taking.opts_out_of_sync = false;
@@ -204,7 +206,7 @@ SendProcessor::Verdict SendProcessor::Take(wire::Send& send, Taking& taking) {
   if (!kind.batch && !kind.in_transaction && !kind.ordinary) {
     header.queue_id = QueueByPriority(header.properties, *topic).value_or(header.queue_id);
   }
-  if (send.digest.has_value()) {
+  if (send.digest.has_value() && !RMQ_BUGGIFY("broker: a send is stored without its digest")) {
     PutAsSent(send, taking);
   } else if (auto refusal =
                  kind.batch ? PutBatch(send, *topic, taking) : PutChanged(taken, taking)) {

@@ -281,9 +281,9 @@ Result<void> Metadata::Save(Context& ctx) {
 }
 
 Result<void> Metadata::SaveCheckpoint(Context& ctx, CommitLogOffset checkpoint) {
-  RMQ_BUGGIFY_PAUSE(ctx, "broker: tables change before their checkpoint");
   RMQ_ASSERT(saving_.locked());
   RMQ_ASSERT(checkpoint <= log_.applied_offset());
+  RMQ_BUGGIFY_PAUSE(ctx, "broker: tables change before their checkpoint");
   if (checkpoint == checkpoint_) return {};
   MetadataCheckpoint file{.applied_offset = checkpoint.value};
   for (const StateMachine* table : log_.tables()) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "wire/pop_headers.h"
@@ -119,6 +120,7 @@ const PopQueue* PopLeases::InUse(std::string_view group, std::string_view topic,
 
 bool PopLeases::ApplyOwn(std::string_view change) {
   if (!in_record_.has_value() || !committed_.has_value() || change != record_text_) return false;
+  if (RMQ_BUGGIFY("broker: a master parses its own record of leases")) return false;
   RMQ_ASSERT(*in_record_ <= backlog_.size());
   MarkChanged();
   for (size_t i = 0; i < *in_record_; ++i) Change(*committed_, backlog_[i]);
@@ -324,7 +326,9 @@ void PopLeases::Submit(QueueChange change) {
   RMQ_ASSERT(committed_.has_value());
   RMQ_ASSERT(backlog_.size() <= last_number_);
   Change(live_, change);
-  if (backlog_.size() > in_record_.value_or(0) && MergeAcks(backlog_.back(), change)) return;
+  if (backlog_.size() > in_record_.value_or(0) && !RMQ_BUGGIFY("broker: acks are not merged") &&
+      MergeAcks(backlog_.back(), change))
+    return;
   backlog_.push_back(std::move(change));
   ++last_number_;
   if (!in_record_.has_value()) work_.NotifyAll();
@@ -420,6 +424,7 @@ void PopLeases::WriteRecord() {
   for (const QueueChange& change : backlog_) {
     size += JsonSizeOf(change);
     if (size > log_.max_change_size() && !record.changes->empty()) break;
+    if (!record.changes->empty() && RMQ_BUGGIFY("broker: a record of leases ends early")) break;
     record.changes->push_back(change);
   }
   in_record_ = record.changes->size();

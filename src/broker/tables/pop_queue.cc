@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/hash.h"
 #include "base/parse_integer.h"
 #include "base/sim_assert.h"
@@ -274,7 +275,9 @@ void PopQueue::Compact() {
                  std::ranges::distance(pending()) == pending_count_);
   RMQ_SIM_ASSERT(pending_count_ > kMostScannedLeases ||
                  std::ranges::is_sorted(leases_, {}, &Lease::offset));
-  const int64_t most = pending_count_ + pending_count_ / 2 + kFewDoneLeases;
+  const int64_t most = RMQ_BUGGIFY("broker: the leases of a queue are compacted early")
+                           ? pending_count_
+                           : pending_count_ + pending_count_ / 2 + kFewDoneLeases;
   if (std::ssize(leases_) > most) {
     std::erase_if(leases_, [](const Lease& lease) { return lease.done != 0; });
     RMQ_ASSERT(std::ssize(leases_) == pending_count_);
