@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/sim_assert.h"
 #include "client/consumer/pop_call.h"
 #include "wire/header_codec.h"
@@ -129,6 +130,7 @@ AckCall::AckCall(const Parts& parts, Caller caller, Tick deadline, v2::AckMessag
 
 void AckCall::LookUpAndSend(Context& ctx) {
   const Outcome<void> found = LookUpBrokers(ctx, parts_, topic_);
+  RMQ_BUGGIFY_PAUSE(ctx, "proxy: the brokers of an ack are found late");
   if (!found.has_value()) return RefuseAck(parts_, caller_, found);
   Send();
 }
@@ -188,7 +190,10 @@ void BeginAck(const Parts& parts, const Caller& caller, Tick deadline,
   const Outcome<void> checked = CheckAck(request);
   if (!checked.has_value()) return RefuseAck(parts, caller, checked);
   const auto ack = std::make_shared<AckCall>(parts, caller, deadline, request);
-  if (parts.brokers.routes().Find(request.topic().name()) != nullptr) return ack->Send();
+  if (parts.brokers.routes().Find(request.topic().name()) != nullptr &&
+      !RMQ_BUGGIFY("proxy: an ack takes a fiber")) {
+    return ack->Send();
+  }
   parts.calls.Spawn(deadline, [ack](Context& ctx) { ack->LookUpAndSend(ctx); });
 }
 

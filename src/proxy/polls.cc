@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "client/consumer/pop_call.h"
@@ -122,6 +123,7 @@ Outcome<Polls::PollPtr> Polls::Plan(Context& ctx, const Caller& caller,
   RMQ_TRY(const TopicPtr topic, parts_.catalog.Topic(ctx, queue.topic(), Freshness::kCached));
   RMQ_TRY(const GroupPtr group,
           parts_.catalog.Group(ctx, request.group(), queue.topic().name(), Freshness::kCached));
+  RMQ_BUGGIFY_PAUSE(ctx, "proxy: a poll is planned slowly");
   const auto readable = std::ranges::find_if(topic->brokers, ReadableQueueCount);
   if (readable == topic->brokers.end()) {
     return Refuse(v2::FORBIDDEN, "no queue of the topic may be read");

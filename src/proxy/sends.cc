@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/buggify.h"
 #include "base/hash.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
@@ -279,6 +280,7 @@ void Sends::Begin(const Caller& caller, Tick deadline, const v2::SendMessageRequ
     return Advance(queue);
   }
   parts_.calls.Spawn(own.deadline, [this, &own, queue, topic](Context& ctx) {
+    RMQ_BUGGIFY_PAUSE(ctx, "proxy: a send waits long for its topic");
     own.looked_up = TopicThatTakes(ctx, parts_, topic, own.messages);
     Advance(queue);
   });
@@ -320,6 +322,7 @@ void Sends::TakeAlong(Send& send, std::deque<SendPtr>& waiting) {
         next.caller.principal != send.caller.principal) {
       return;
     }
+    if (RMQ_BUGGIFY("proxy: a send leaves a later one behind")) return;
     RMQ_SIM_ASSERT(next.messages.front().message_group == send.messages.front().message_group);
     RMQ_REACHED("proxy: a send takes a later one along");
     send.messages.append_range(next.messages);
