@@ -177,6 +177,10 @@ void Client::Impl::CallAsync(std::string_view address, RemotingCommand&& request
     });
     return;
   }
+  if (RMQ_BUGGIFY_WITH(kFailure, "remoting: a call without a fiber is not sent")) {
+    DeferDone(std::move(done), Fail(ErrorCode::kConnectionReset, "buggify"));
+    return;
+  }
   const auto link = links_.find(address);
   if (link != links_.end() && link->second.connection) {
     return CallOn(*link->second.connection, std::move(request), timeout, std::move(done));
