@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/same_machine.h"
+
 namespace rmq::access {
 namespace {
 
@@ -19,9 +21,9 @@ ProtectedMode::ProtectedMode(runtime::Runtime& runtime, std::string_view area, c
 
 bool ProtectedMode::Serves(const Approach& approach) {
   const IpAddress caller = Unmapped(approach.caller);
-  // A program that dials an address of its own machine has that address as its source. Behind a
-  // proxy or a replica on this machine, it may have dialed another address than the server sees.
-  return !is_on_ || IsLoopback(caller) || caller == Unmapped(approach.dialed) ||
+  // Behind a proxy or a replica on this machine, a caller may have dialed another address than the
+  // server sees.
+  return !is_on_ || IsOnSameMachine(caller, Unmapped(approach.dialed)) ||
          AnyContains(networks_, caller) || caller == OwnAddress();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/same_machine.h"
 #include "runtime/dial.h"
 #include "runtime/forwarding_runtime.h"
 #include "tls/tls_stream.h"
@@ -157,7 +158,7 @@ Result<std::unique_ptr<runtime::Stream>> TlsNetwork::DialWithTlsFirst(Context& c
   RMQ_TRY(auto plain, runtime::Dial(ctx, world_.network(), address));
   const Endpoint peer = plain->peer();
   if (settings_.tls_first == runtime::TlsFirst::kBeyondLoopback &&
-      (IsLoopback(peer.ip) || peer.ip == plain->local().ip)) {
+      IsOnSameMachine(peer.ip, plain->local().ip)) {
     return plain;
   }
   RMQ_TRY(const EndpointContext context, trusting_client_.Get(ctx));

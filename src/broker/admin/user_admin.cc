@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/same_machine.h"
 #include "base/text.h"
 #include "wire/table_rules.h"
 
@@ -50,8 +51,8 @@ remoting::Answer OkWithText(const remoting::Request& request, const std::string&
 bool MayCarryPasswords(const remoting::Connection& connection, const access::Options& access) {
   if (connection.forwarded()) return false;
   if (connection.encrypted()) return true;
-  const IpAddress peer = connection.peer().ip;
-  return !access.is_trusted_balancer && (IsLoopback(peer) || peer == connection.local().ip);
+  return !access.is_trusted_balancer &&
+         IsOnSameMachine(connection.peer().ip, connection.local().ip);
 }
 
 }  // namespace
