@@ -326,7 +326,7 @@ Result<void> DelayedDelivery::PutAll(Context& ctx, Level& level, QueueOffset nex
     round->unanswered = round->copies.size();
     for (size_t i = 0; i < round->copies.size(); ++i) {
       intake_.PutDueAsync(round->copies[i],
-                          [this, &level, next, round, i](const Result<store::PutResult>& put) {
+                          [this, &level, next, round, i](const Result<IntakeResult>& put) {
                             RMQ_ASSERT(round->unanswered > 0);
                             round->stored[i] = put.has_value() && IsStored(*put, round->copies[i]);
                             if (--round->unanswered > 0) return;
@@ -347,11 +347,10 @@ Result<void> DelayedDelivery::PutAll(Context& ctx, Level& level, QueueOffset nex
 
 // A message that can't be stored at all is dropped with a word: it would hold up its level for
 // ever.
-bool DelayedDelivery::IsStored(const store::PutResult& put, const store::MessageToStore& copy) {
-  if (!store::IsWritten(put.status)) {
-    dropped_.Report(DropReason::kUndeliverable, {.topic = copy.topic,
-                                                 .properties = copy.properties,
-                                                 .detail = WhyCopyIsRefused(put.status)});
+bool DelayedDelivery::IsStored(const IntakeResult& put, const store::MessageToStore& copy) {
+  if (const std::string_view why = WhyNotDelivered(put); !why.empty()) {
+    dropped_.Report(DropReason::kUndeliverable,
+                    {.topic = copy.topic, .properties = copy.properties, .detail = why});
   }
   return true;
 }

@@ -81,7 +81,7 @@ class DelayedDelivery final : public BackgroundService {
                                      const wire::StoredMessage& waiting);
   void ReportUnreadable(const Level& level, QueueOffset from, QueueOffset until);
   Result<void> PutAll(Context& ctx, Level& level, QueueOffset next, std::shared_ptr<Round> round);
-  bool IsStored(const store::PutResult& put, const store::MessageToStore& copy);
+  bool IsStored(const IntakeResult& put, const store::MessageToStore& copy);
   void CameTo(Level& level, QueueOffset next);
 
   void PersistPeriodically(Context& ctx);

@@ -122,17 +122,16 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
     }
     if (!due[i].rolls) topics[i] = copy->topic;
     has_rolled_ = has_rolled_ || due[i].rolls;
-    intake_.PutDueAsync(*std::move(copy), [this, round, i, record = due[i].record](
-                                              const Result<store::PutResult>& put) {
-      RMQ_ASSERT(round->unanswered > 0);
-      if (put.has_value() && !store::IsWritten(put->status)) {
-        ReportUndeliverable(record, WhyCopyIsRefused(put->status));
-      }
-      // One that the store refuses for itself would come again for ever.
-      round->stored[i] = put.has_value();
-      if (!put.has_value()) round->trouble = put.error();
-      if (--round->unanswered == 0) round->answered.NotifyAll();
-    });
+    intake_.PutDueAsync(*std::move(copy),
+                        [this, round, i, record = due[i].record](const Result<IntakeResult>& put) {
+                          RMQ_ASSERT(round->unanswered > 0);
+                          const std::string_view why = put.transform(WhyNotDelivered).value_or("");
+                          if (!why.empty()) ReportUndeliverable(record, why);
+                          // One that the store refuses for itself would come again for ever.
+                          round->stored[i] = put.has_value();
+                          if (!put.has_value()) round->trouble = put.error();
+                          if (--round->unanswered == 0) round->answered.NotifyAll();
+                        });
   }
   while (round->unanswered > 0) RMQ_TRY(round->answered.Wait(ctx));
   RMQ_BUGGIFY_PAUSE(ctx, "broker: the delivery of timed messages is noted late");

@@ -89,6 +89,11 @@ std::string GraceNameOfAge(CommitLogOffset at) {
   return fmt::format("age {}", at.value);
 }
 
+// A message that the store refuses for its deleted topic is done with, too.
+bool EndsTransaction(const IntakeResult& put) {
+  return store::IsWritten(put.status) || put.status == store::PutStatus::kTopicDeleted;
+}
+
 // END_TRANSACTION is one-way: its producer does not learn of a refusal.
 void ReportCommitWithoutMessage(DroppedMessages& dropped,
                                 const wire::EndTransactionRequestHeader& header) {
@@ -321,15 +326,15 @@ Result<bool> Transactions::EndedEarlier(Context& ctx, const wire::StoredMessage&
 
 // REQUIRES: it is open, and not ending.
 Answer Transactions::Commit(Context& ctx, const Request& request, const wire::StoredMessage& half) {
-  RMQ_TRY(const store::PutStatus status, PutFinalMessage(ctx, half));
+  RMQ_TRY(const IntakeResult put, PutFinalMessage(ctx, half));
   // Its producer may forget the outcome after SUCCESS, and a start may find the transaction open.
-  if (status == store::PutStatus::kFlushDiskTimeout) {
+  if (put.status == store::PutStatus::kFlushDiskTimeout) {
     return request.Refuse(ResponseCode::kSystemError, "the commit is not synced, and may be lost");
   }
-  if (store::IsWritten(status)) return request.Ok();
-  // That status hides how the sync of the parked message has ended.
-  if (status == store::PutStatus::kTopicDeleted) RMQ_TRY(store_.Sync(ctx));
-  return request.Refuse(ResponseCodeOf(status), std::string(WhyCopyIsRefused(status)));
+  const std::string_view why = WhyNotDelivered(put);
+  if (why.empty()) return request.Ok();
+  return request.Refuse(put.is_parked ? ResponseCode::kTopicNotExist : ResponseCodeOf(put.status),
+                        std::string(why));
 }
 
 Result<bool> Transactions::CommitAgain(Context& ctx, const wire::StoredMessage& half) {
@@ -337,13 +342,13 @@ Result<bool> Transactions::CommitAgain(Context& ctx, const wire::StoredMessage& 
   while (open_.contains(offset) && open_.at(offset).ending) RMQ_TRY(settled_.Wait(ctx));
   if (open_.contains(offset)) RMQ_TRY(EndedEarlier(ctx, half));
   if (!open_.contains(offset)) return HasCommittedCopy(ctx, half);
-  RMQ_TRY(const store::PutStatus status, PutFinalMessage(ctx, half));
-  return store::IsWritten(status) || status == store::PutStatus::kTopicDeleted;
+  RMQ_TRY(const IntakeResult put, PutFinalMessage(ctx, half));
+  if (put.status == store::PutStatus::kFlushDiskTimeout) RMQ_TRY(store_.Sync(ctx));
+  return EndsTransaction(put);
 }
 
 // REQUIRES: it is open, and not ending.
-Result<store::PutStatus> Transactions::PutFinalMessage(Context& ctx,
-                                                       const wire::StoredMessage& half) {
+Result<IntakeResult> Transactions::PutFinalMessage(Context& ctx, const wire::StoredMessage& half) {
   const int64_t offset = half.queue_offset.value;
   RMQ_TRY(store::MessageToStore message, FinalMessage(half));
   RMQ_ASSERT(!open_.at(offset).ending);
@@ -352,25 +357,23 @@ Result<store::PutStatus> Transactions::PutFinalMessage(Context& ctx,
     StopEnding(offset);
     if (stored) Ended(offset, topic, time, /*committed=*/true);
   };
-  RMQ_TRY(const store::PutResult put, PutThen(ctx, std::move(message), std::move(answered)));
-  if (put.status == store::PutStatus::kTopicDeleted) {
-    ReportDropped(stats_.dropped, DropReason::kUndeliverable, half, WhyCopyIsRefused(put.status));
+  RMQ_TRY(IntakeResult put, PutThen(ctx, std::move(message), std::move(answered)));
+  if (put.is_parked || put.status == store::PutStatus::kTopicDeleted) {
+    ReportDropped(stats_.dropped, DropReason::kUndeliverable, half, WhyNotDelivered(put));
   }
-  return put.status;
+  return put;
 }
 
-Result<store::PutResult> Transactions::PutThen(Context& ctx, store::MessageToStore message,
-                                               UniqueFunction<void(bool stored)> answered) {
+Result<IntakeResult> Transactions::PutThen(Context& ctx, store::MessageToStore message,
+                                           UniqueFunction<void(bool stored)> answered) {
   struct Pending {
-    std::optional<Result<store::PutResult>> put;
+    std::optional<Result<IntakeResult>> put;
     runtime::Condition done;
   };
   const auto pending = std::make_shared<Pending>();
   intake_.PutAsync(std::move(message),
-                   [pending, answered = std::move(answered)](Result<store::PutResult> put) mutable {
-                     // A message for a deleted topic is done with, too.
-                     answered(put.has_value() && (store::IsWritten(put->status) ||
-                                                  put->status == store::PutStatus::kTopicDeleted));
+                   [pending, answered = std::move(answered)](Result<IntakeResult> put) mutable {
+                     answered(put.has_value() && EndsTransaction(*put));
                      pending->put = std::move(put);
                      pending->done.NotifyAll();
                    });

@@ -80,7 +80,7 @@ class Transactions final : public BackgroundService {
   Answer Resume(Context& ctx, Request& request);  // RESUME_CHECK_HALF_MESSAGE, 323
   Answer Inspect(Request& request) const;         // CONSOLE-31
   // RECOVER-12: commits the transaction of `half` if it is open. False: it has been rolled back or
-  // given up.
+  // given up. It fails if the sync of the commit fails.
   Result<bool> CommitAgain(Context& ctx, const wire::StoredMessage& half);
   int64_t open_count() const { return std::ssize(open_); }
   // `half` is an offset of the half topic.
@@ -132,11 +132,11 @@ class Transactions final : public BackgroundService {
   Result<bool> EndedEarlier(Context& ctx, const wire::StoredMessage& half);
   Answer EndAs(Context& ctx, const Request& request, Bytes record, wire::TransactionType outcome);
   Answer Commit(Context& ctx, const Request& request, const wire::StoredMessage& half);
-  Result<store::PutStatus> PutFinalMessage(Context& ctx, const wire::StoredMessage& half);
+  Result<IntakeResult> PutFinalMessage(Context& ctx, const wire::StoredMessage& half);
   // Puts `message` and waits for the answer. `answered` is told whether the message is in the log,
   // also if `ctx` has ended by then.
-  Result<store::PutResult> PutThen(Context& ctx, store::MessageToStore message,
-                                   UniqueFunction<void(bool stored)> answered);
+  Result<IntakeResult> PutThen(Context& ctx, store::MessageToStore message,
+                               UniqueFunction<void(bool stored)> answered);
 
   void CheckPeriodically(Context& ctx);
   [[nodiscard]] bool IsDue(const Half& half, Tick now) const;

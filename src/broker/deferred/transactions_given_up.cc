@@ -90,7 +90,7 @@ Result<Bytes> Transactions::Reopen(Context& ctx, const wire::StoredMessage& give
   half.queue_id = 0;
   Unlink(half);
   reopening_ = true;
-  RMQ_TRY(const store::PutResult put, PutThen(ctx, std::move(half), [this](bool) {
+  RMQ_TRY(const IntakeResult put, PutThen(ctx, std::move(half), [this](bool) {
             reopening_ = false;
             settled_.NotifyAll();
           }));

@@ -106,8 +106,7 @@ SIM_TEST(Transactions, PromiseNoRecoveryOfACommitWhoseSyncFails) {
   ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
   broker.disk().FailNextSync(sim::SyncFailure::kRevertCache);
 
-  EXPECT_THAT(End(client, broker, prepared, TransactionType::kCommit),
-              testing::AnyOf(ResponseCode::kSystemError, ResponseCode::kServiceNotAvailable));
+  EXPECT_EQ(End(client, broker, prepared, TransactionType::kCommit), ResponseCode::kSystemError);
 }
 
 // BROKER-83.

@@ -65,20 +65,18 @@ Result<store::PutResult> MessageIntake::Put(Context& ctx, store::MessageToStore 
 void MessageIntake::PutDueAsync(store::MessageToStore message, Done done) {
   const bool has_waited =
       message.is_copy && message.prepared_transaction_offset != CommitLogOffset{};
-  if (has_waited && topics_.StateOf(message.topic) == store::MessageStore::TopicState::kDeleted) {
-    HideIn(message, kParkedTopic, 0);
-    done = [told = std::move(done)](Result<store::PutResult> put) mutable {
-      if (put.has_value()) put->status = store::PutStatus::kTopicDeleted;
-      told(std::move(put));
-    };
-  }
+  const bool parks =
+      has_waited && topics_.StateOf(message.topic) == store::MessageStore::TopicState::kDeleted;
+  if (parks) HideIn(message, kParkedTopic, 0);
   if (message.is_copy) ShrinkToFit(message.properties);
   // The put may outlast this session, but not the tables.
-  auto count = [&counts = stored_bytes_,
+  auto count = [&counts = stored_bytes_, parks,
                 topic = std::string(OwningTopicOf(message.topic, message.properties)),
                 told = std::move(done)](Result<store::PutResult> put) mutable {
-    CountForTopic(counts, topic, put);
-    told(std::move(put));
+    const bool is_written = CountForTopic(counts, topic, put);
+    told(std::move(put).transform([&](store::PutResult&& result) {
+      return IntakeResult{std::move(result), /*is_parked=*/parks && is_written};
+    }));
   };
   store_.PutAsync(std::move(message), std::move(count));
 }
@@ -133,6 +131,11 @@ ResponseCode ResponseCodeOf(store::PutStatus status) {
       return ResponseCode::kTopicNotExist;
   }
   return ResponseCode::kSystemError;
+}
+
+std::string_view WhyNotDelivered(const IntakeResult& put) {
+  if (put.is_parked) return WhyCopyIsRefused(store::PutStatus::kTopicDeleted);
+  return store::IsWritten(put.status) ? std::string_view() : WhyCopyIsRefused(put.status);
 }
 
 }  // namespace rmq::broker

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/unique_function.h"
 #include "broker/common/local_broker.h"
 #include "broker/intake/sent_sizes.h"
 #include "broker/stats/traffic_stats.h"
@@ -46,9 +47,15 @@ struct StoreLoad {
   size_t waiting_bytes = 0;
 };
 
+// What the store says of a put, and where the intake has sent the message.
+struct IntakeResult : store::PutResult {
+  // RECOVER-8: the message lies in kParkedTopic, because its own topic is deleted.
+  bool is_parked = false;
+};
+
 class MessageIntake {
  public:
-  using Done = store::MessageStore::PutCallback;
+  using Done = UniqueFunction<void(Result<IntakeResult>)>;
 
   // Empty: the message passes.
   using Verdict = std::optional<SendRefusal>;
@@ -79,7 +86,7 @@ class MessageIntake {
                                std::string_view user = {});
   // For a batch, or a message that has waited or has been through Redirect: it goes to its queue,
   // whatever delay it names. A message that has waited for a topic that is deleted by now is
-  // parked, and `done` is told kTopicDeleted (RECOVER-8).
+  // parked (RECOVER-8).
   void PutDueAsync(store::MessageToStore message, Done done);
   // The same for a run of sends. SendOutcomes counts their bytes.
   void PutAllDue(const std::shared_ptr<store::PutRun>& run, std::span<store::PutView> puts) {
@@ -111,5 +118,8 @@ class MessageIntake {
 
 // What a sender is told for what the store says of its message.
 wire::ResponseCode ResponseCodeOf(store::PutStatus status);
+
+// Why a copy is refused or parked. Empty: it is written to its queue.
+std::string_view WhyNotDelivered(const IntakeResult& put);
 
 }  // namespace rmq::broker

@@ -35,11 +35,11 @@ class CopyBatches {
     last_->unanswered = messages.size();
     for (store::MessageToStore& message : messages) {
       message.needs_sync = true;
-      intake_.PutDueAsync(std::move(message), [batch = last_](const Result<store::PutResult>& put) {
+      intake_.PutDueAsync(std::move(message), [batch = last_](const Result<IntakeResult>& put) {
         if (!put.has_value()) {
           batch->failure = put.error();
-        } else if (!store::IsWritten(put->status)) {
-          batch->failure.emplace(ErrorCode::kRejected, std::string(WhyCopyIsRefused(put->status)));
+        } else if (const std::string_view why = WhyNotDelivered(*put); !why.empty()) {
+          batch->failure.emplace(ErrorCode::kRejected, std::string(why));
         } else if (put->status != store::PutStatus::kPutOk) {
           batch->failure.emplace(ErrorCode::kUnavailable, "the disk or a replica is too slow");
         }
