@@ -233,6 +233,7 @@ Result<store::PutStatus> RetryProcessor::PutForRetry(
     const int64_t longest = int64_t{self_.config.timer_max_delay_sec} * 1000;
     WaitForTimer(copy, WallTime{self_.now().ms + std::clamp<int64_t>(*wait, 0, longest)});
   }
+  const bool makes_topic = metadata_.topics().Find(topic.topic_name) == nullptr;
   const auto put = intake_.Put(ctx, std::move(copy), user);
   RMQ_SOMETIMES("broker: what is sent back can't be stored", !put.has_value());
   if (!put.has_value()) return Fail(put.error());
@@ -244,6 +245,9 @@ Result<store::PutStatus> RetryProcessor::PutForRetry(
             : original.topic;
     stats_.traffic.SentBack(header.group, first_topic);
     if (give_up) ReportDeadLetter(stats_, header.group, first_topic, original.properties);
+    // META-4: a pull finds the topic only when its record is applied. The copy is stored even if
+    // the wait ends early.
+    if (makes_topic) static_cast<void>(metadata_.log().AwaitProposed(ctx));
   }
   return put->status;
 }

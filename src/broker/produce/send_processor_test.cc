@@ -7,6 +7,7 @@
 
 #include <deque>
 
+#include "base/buggify.h"
 #include "broker/broker_for_test.h"
 #include "wire/client_bodies.h"
 #include "wire/message.h"
@@ -831,6 +832,36 @@ SIM_TEST(SendBack, NeedsARetryTopicThatCanBeWrittenTo) {
   const RemotingCommand answer = client.Ask(broker, SendBackRequest(0));
   EXPECT_EQ(answer.response_code(), ResponseCode::kNoPermission);
   EXPECT_EQ(answer.remark, "the topic[%RETRY%G] sending message is forbidden");
+}
+
+// While it lives, each read of a queue is slow, and so metadata records are applied late.
+class SlowQueueReads final : public Buggifier {
+ public:
+  SlowQueueReads() { buggifier = this; }
+  ~SlowQueueReads() { buggifier = nullptr; }
+  SlowQueueReads(const SlowQueueReads&) = delete;
+  SlowQueueReads& operator=(const SlowQueueReads&) = delete;
+
+  bool Fires(std::string_view site, Effect /*effect*/) override {
+    return site == "store: a read of a queue is slow";
+  }
+  nanoseconds DrawPause(std::string_view /*site*/) override { return milliseconds(100); }
+};
+
+// META-4.
+SIM_TEST(SendBack, IsAcknowledgedOnlyWhenItsNewTopicExists) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Send(client, broker, {});
+  const int64_t offset = FirstMessageAt(client, broker);
+  const SlowQueueReads slow;
+
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(offset, /*delay_level=*/-1)),
+            ResponseCode::kSuccess);
+
+  EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.topic = "%DLQ%G"}))),
+              ElementsAre("hello"));
 }
 
 // BROKER-14.
