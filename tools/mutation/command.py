@@ -19,7 +19,7 @@ import pathlib
 from lib.servers import ROOT, Trouble
 from mutation import build, report, selection
 from mutation.mutant import KINDS, Mutant
-from mutation.options import add_trial_options, positive
+from mutation.options import add_trial_options, choose_seeds, positive
 from mutation.simulator import Simulator
 from mutation.trial import Trial
 
@@ -38,8 +38,6 @@ def parse_options() -> argparse.Namespace:
     add("--sample-seed", type=int, default=1, help="another number draws another sample")
     add("--rerun", nargs="+", metavar="NAME", help="runs these mutants without a new build")
     add_trial_options(parser, seeds=20)
-    add("--world", default="all", help="as for rmq-sim hunt (default all)")
-    add("--with", dest="traits", metavar="TRAITS", help="as for rmq-sim hunt: only such seeds")
     add("--json", type=pathlib.Path, metavar="FILE", help="writes the results, with each kill")
     options = parser.parse_args()
     if options.rerun and (options.places or options.commits):
@@ -66,15 +64,6 @@ def build_chosen_code(options: argparse.Namespace) -> list[Mutant]:
     if options.commits and not options.whole_files:
         return [mutant for mutant in chosen if selection.touches(mutant, changed[mutant.path])]
     return chosen
-
-
-def choose_seeds(simulator: Simulator, options: argparse.Namespace) -> list[int]:
-    traits = ["--with", options.traits] if options.traits else ["--world", options.world]
-    listed = simulator.command([], "hunt", "--list", "--first", str(options.first),
-                               "--seeds", str(options.seeds), *traits)
-    if listed.returncode != 0:
-        raise Trouble(listed.stdout.strip())
-    return [int(seed) for seed in listed.stdout.split()]
 
 
 def main() -> None:

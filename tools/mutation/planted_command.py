@@ -21,14 +21,14 @@ from collections.abc import Iterator, Sequence
 
 from lib.servers import ROOT, Trouble
 from mutation import planted
-from mutation.options import add_trial_options
+from mutation.options import add_trial_options, choose_seeds
 from mutation.planted import Bug
 from mutation.simulator import Simulator
 from mutation.switched_tree import SwitchedTree
 from mutation.trial import Trial
 
 CORPUS = ROOT / "sim-tests" / "corpus"
-SEEDS_PER_JOB_AND_ROUND = 10
+MOST_ROUNDS = 100
 
 
 def parse_options() -> argparse.Namespace:
@@ -44,12 +44,12 @@ def parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def find(trial: Trial[Bug], bugs: Sequence[Bug], seeds: range) -> Iterator[Bug]:
+def find(trial: Trial[Bug], bugs: Sequence[Bug], seeds: Sequence[int]) -> Iterator[Bug]:
     """Yields each bug that is found. The seeds run in rounds, which end with the last bug.
 
     A bug can hide another in a shared run, so those that are left get all their seeds again, alone.
     """
-    step = SEEDS_PER_JOB_AND_ROUND * trial.jobs
+    step = max(len(seeds) // MOST_ROUNDS, 10 * trial.jobs)
     for together in sorted({trial.together, 1}, reverse=True):
         trial.together = together
         for start in range(0, len(seeds), step):
@@ -57,7 +57,7 @@ def find(trial: Trial[Bug], bugs: Sequence[Bug], seeds: range) -> Iterator[Bug]:
             if not left:
                 return
             of_round = seeds[start:start + step]
-            print(f"seeds {of_round[0]} to {of_round[-1]}: {len(left)} bugs, at most {together} in "
+            print(f"after {start} of {len(seeds)} seeds: {len(left)} bugs, at most {together} in "
                   f"a run", file=sys.stderr)
             trial.record(sorted({*of_round} - {*trial.green, *trial.red}), left)
             trial.hunt(of_round)
@@ -109,7 +109,7 @@ def main() -> None:
     simulator = Simulator(tree.program, planted.SLOT_COUNT, tree.home / "runs",
                           ("--policy", options.policy) if options.policy else ())
     trial = Trial[Bug](simulator.run, options.jobs, options.together)
-    for bug in find(trial, bugs, range(options.first, options.first + options.seeds)):
+    for bug in find(trial, bugs, choose_seeds(simulator, options)):
         seed, failure = trial.kills[bug]
         print(f"found  {bug.name}: seed {seed}: {failure[:240]}", flush=True)
         if options.corpus:
