@@ -116,9 +116,10 @@ void Scrubber::Expect(const wire::StoredMessage& message) {
   if (queue == nullptr || at < queue->min() || at >= queue->max()) return;
   const auto [entry, is_new] = expected_.try_emplace(queue->number());
   ExpectedUnits& expected = entry->second;
-  if (is_new) expected = {.queue = queue, .from = at, .to = at};
-  expected.from = std::min(expected.from, at);
-  expected.to = std::max(expected.to, at + 1);
+  // An offset that goes back shows that the queue has begun anew (HA-3), without the earlier
+  // records.
+  if (is_new || at < expected.to) expected = {.queue = queue, .from = at, .to = at};
+  expected.to = at + 1;
   expected.digest += HashOfUnit(*queue, at, UnitOf(message, state_.options.delay_levels));
 }
 

@@ -2,10 +2,13 @@
 #include <gmock/gmock.h>
 
 #include <string>
+#include <vector>
 
+#include "base/marks.h"
 #include "sim/sim_test.h"
 #include "store/replicated_log.h"
 #include "store/store_for_test.h"
+#include "wire/checksum.h"
 
 namespace rmq::store {
 namespace {
@@ -49,6 +52,40 @@ SIM_TEST(Scrubber, CorrectsAUnitThatDiffersFromTheLog) {
   ctx.SleepFor(seconds(15)).value();
   EXPECT_EQ(sim.disk().ReadFile(kFirstQueueFile), intact);
   EXPECT_THAT(store->log().damage(), testing::IsEmpty());
+  store->Close(ctx).value();
+}
+
+// Counts the queues that the scrubber takes for wrong.
+class QueueRepairs final : public MarkWatcher {
+ public:
+  QueueRepairs() { mark_watcher = this; }
+  ~QueueRepairs() { mark_watcher = nullptr; }
+  QueueRepairs(const QueueRepairs&) = delete;
+  QueueRepairs& operator=(const QueueRepairs&) = delete;
+  void Reached(const Mark& mark, int64_t /*value*/) override {
+    if (std::string_view(mark.name).contains("the scrubber finds a queue")) ++count;
+  }
+
+  int count = 0;
+};
+
+// HA-3: the master has cleaned the expired queue, and the replica still has the old records.
+SIM_TEST(Scrubber, IgnoresTheRecordsOfAQueueFromBeforeItBeganAnew) {
+  auto store = OpenScrubbedStore(ctx, sim, 3, 1 << 20);
+  store->log().SetWriting(Writing::kRefused);
+  wire::MessageToStore first_again{.topic = "T", .body = AsBytes("again")};
+  first_again.body_crc = wire::MessageBodyCrc(first_again.body);
+  first_again.physical_offset = store->log().written();
+  std::vector<std::byte> record(wire::StoredMessageSize(first_again));
+  wire::EncodeStoredMessage(first_again, record);
+  store->log().Append(ctx, record).value();
+  store->Sync(ctx).value();
+
+  QueueRepairs repairs;
+  ctx.SleepFor(seconds(15)).value();
+  ASSERT_EQ(store->MaxOffset("T", 0), QueueOffset{1});
+  EXPECT_GT(store->Stats().scrubbed_bytes, 3000U);
+  EXPECT_EQ(repairs.count, 0);
   store->Close(ctx).value();
 }
 
