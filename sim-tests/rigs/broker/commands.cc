@@ -152,13 +152,14 @@ class Steps {
  private:
   void RunStep() {
     stage_.Settle(kPollTime + kLongestBurst);
-    switch (history_.Draw("command: kind of step", 62)) {
+    switch (history_.Draw("command: kind of step", 63)) {
       case 61:
       case 60:
         return MoveMessagesAway(stage_);
+      case 62:
       case 59:
-        return history_.OneIn("command: rate", 2) ? ReachSendRateLimit(stage_)
-                                                  : ReachStoredByteLimit(stage_);
+        return history_.Pick("command: limit", {ReachSendRateLimit, ReachStoredByteLimit,
+                                                ReachPullRateLimit, ReachPullSizeLimit})(stage_);
       case 58:
         return history_.OneIn("command: hours pass", 2) ? LetHoursPass() : DropConnection();
       case 57:

@@ -36,7 +36,8 @@ Command AuditOf(Stage& stage, const QueueName& name) {
       if (!stage.contents.contains(id)) continue;
       const Stage::Place place{{stage.contents.at(id), stored.reconsume_times},
                                stored.physical_offset.value,
-                               stored.store_time.ms};
+                               stored.store_time.ms,
+                               stored.total_size};
       if (stage.places[name].try_emplace(offset, place).first->second != place) {
         facts += fmt::format(", but {} has another offset id or store time than before", id);
       }

@@ -44,6 +44,7 @@ struct Stage {
     Message message;
     int64_t log_offset = 0;
     Ms store_time = 0;
+    int64_t size = 0;  // of its record
     bool operator==(const Place&) const = default;
   };
   struct Half {
@@ -143,6 +144,8 @@ void RecoverTopic(Stage& stage);
 void MoveMessagesAway(Stage& stage);
 void ReachStoredByteLimit(Stage& stage);
 void ReachSendRateLimit(Stage& stage);
+void ReachPullRateLimit(Stage& stage);
+void ReachPullSizeLimit(Stage& stage);
 void ConsumeAll(Stage& stage);
 void CheckTransactionChecks(Stage& stage);
 

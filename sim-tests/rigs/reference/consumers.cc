@@ -34,11 +34,17 @@ std::optional<Reply> Reference::RefusalToConsume(const std::string& group,
   return std::nullopt;
 }
 
+bool Reference::ExceedsPullRate(const std::string& group, const QueueName& from) {
+  return ExceedsRate("pullRateLimits=Topic:" + from.topic) ||
+         ExceedsRate("pullRateLimits=Group:" + group);
+}
+
 // --- pulling ---
 
-// BROKER-12.
+// BROKER-12, BROKER-17.
 Reply Reference::Pull(const std::string& group, const QueueName& from, int64_t offset,
                       int max_count, std::optional<int64_t> commit) {
+  if (ExceedsPullRate(group, from)) return {kFlowControl};
   if (std::optional<Reply> refusal = RefusalToConsume(group, from)) return *refusal;
   const Queue queue = QueueOf(from);
   const auto reply = [&](wire::ResponseCode code, int64_t next, const std::string& found = "") {
@@ -63,11 +69,16 @@ Reply Reference::Pull(const std::string& group, const QueueName& from, int64_t o
     return empty;
   }
   std::string found;
-  for (int count = 0; offset < queue.max() && count < max_count; ++offset) {
+  int64_t room = pull_limit.bytes;
+  for (int count = 0; offset < queue.max() && count < std::min(max_count, pull_limit.count);
+       ++offset) {
+    const int64_t size = pull_limit.sizes.contains(offset) ? pull_limit.sizes.at(offset) : 0;
+    if (count > 0 && size > room) break;
     const Message& message = queue.messages[offset];
     if (!Selects(group, message)) continue;
     found += Describe(offset, message.content->id, message.retry_count);
     ++count;
+    room -= size;
   }
   return reply(found.empty() ? kPullRetryImmediately : kSuccess, offset, found);
 }
@@ -205,6 +216,7 @@ Offer OfferOf(Reference& reference, const CursorName& name, bool one_per_message
 
 // POP-4, POP-6.
 Reply Reference::Take(const Pop& pop, const std::vector<Delivery>& hint) {
+  if (!pop.from.empty() && ExceedsPullRate(pop.group, pop.from.front())) return {kSystemBusy};
   std::map<QueueName, Offer> offers;
   for (const QueueName& from : pop.from) {
     if (std::optional<Reply> refusal = RefusalToConsume(pop.group, from)) return *refusal;

@@ -42,6 +42,15 @@ bool Reference::Exists(const QueueName& name) const {
   return name.topic.starts_with('%') || topics.contains(name.topic);
 }
 
+// ACCESS-19, ACCESS-23.
+bool Reference::ExceedsRate(const std::string& limit) {
+  const auto next = next_request_times.find(limit);
+  if (next == next_request_times.end()) return false;
+  if (now.until < next->second) return true;
+  next->second = now.from + 1000;
+  return false;
+}
+
 int64_t Reference::Append(const QueueName& to, const Message& message) {
   const std::string& lite_topic = message.content->lite_topic;
   if (!lite_topic.empty() && !to.topic.starts_with('%')) {
@@ -75,10 +84,7 @@ std::optional<Reply> FirstSendOf(const Reference& reference, const Send& send) {
 }  // namespace
 
 Reply Reference::Store(const Send& send) {
-  if (const auto limited = next_send_times.find(send.to.topic); limited != next_send_times.end()) {
-    if (now.until < limited->second) return {kSystemBusy};
-    limited->second = now.from + 1000;
-  }
+  if (ExceedsRate("sendRateLimits=Topic:" + send.to.topic)) return {kSystemBusy};
   if (full_topics.contains(send.to.topic)) return {kSystemBusy};
   if (!topics.contains(send.to.topic)) return {kTopicNotExist};
   const Topic& topic = topics.at(send.to.topic);

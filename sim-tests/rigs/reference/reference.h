@@ -157,6 +157,14 @@ struct Removal {
   bool operator==(const Removal&) const = default;
 };
 
+// The most that one pull returns, apart from its first message.
+struct PullLimit {
+  int count = INT32_MAX;
+  int64_t bytes = INT64_MAX;
+  std::map<int64_t, int64_t> sizes;  // of the records of the pulled queue, by offset
+  bool operator==(const PullLimit&) const = default;
+};
+
 enum class Action : uint8_t { kPub, kSub, kAdminister };
 struct Need {
   std::string resource;  // "Topic:orders", "Group:billing"
@@ -223,8 +231,9 @@ struct Reference {
   std::set<ContentPtr> remembered;                  // for deduplication
   std::map<std::string, Removal> removals;          // by topic
   std::set<std::string> full_topics;                // They have reached their limit in bytes.
-  std::map<std::string, Ms> next_send_times;        // of topics that take one send a second
-  std::map<QueueName, int64_t> moved_counts;        // of dead letters, from the queue's start
+  std::map<std::string, Ms> next_request_times;     // by a rate limit of one request a second
+  PullLimit pull_limit;
+  std::map<QueueName, int64_t> moved_counts;  // of dead letters, from the queue's start
   std::set<int> adopted;
   std::map<std::string, Group> groups;
   std::map<CursorName, Cursor> cursors;
@@ -289,6 +298,9 @@ struct Reference {
   [[nodiscard]] bool Selects(const std::string& group, const Message& message) const;
   [[nodiscard]] std::optional<Reply> RefusalToConsume(const std::string& group,
                                                       const QueueName& from) const;
+  // `limit` is a key and a resource, such as "sendRateLimits=Topic:orders".
+  bool ExceedsRate(const std::string& limit);
+  bool ExceedsPullRate(const std::string& group, const QueueName& from);
   int64_t Append(const QueueName& to, const Message& message);
   void Schedule(const QueueName& to, const Message& message, int level);
   void DeadLetter(const std::string& group, const Message& message, int retry_count);
