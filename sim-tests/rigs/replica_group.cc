@@ -67,6 +67,7 @@ class ReplicaGroup final : public Deployment {
   }
 
   BrokerMachine& master() override { return members_[master_]; }
+  [[nodiscard]] bool has_replicas() const override { return true; }
 
   Fault DrawFault() override {
     // A member that has missed messages may come back just as another one fails.

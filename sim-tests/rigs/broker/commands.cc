@@ -49,7 +49,8 @@ bool Clash(DrawCommand pop, DrawCommand change) {
 
 Setup DrawSetup(History& history) {
   Setup setup{.has_access_control = history.OneIn("knob: access control", 3),
-              .has_message_groups = history.OneIn("knob: message groups", 2)};
+              .has_message_groups = history.OneIn("knob: message groups", 2),
+              .log_file_size = history.Pick("knob: log files", {65'536, 16'384, 8192})};
   for (const std::string& name : Stage::kPlainTopics) {
     Topic& topic = setup.topics[name];
     topic.queue_count = 1 + history.Draw("knob: queues", 3);
@@ -88,6 +89,9 @@ KeyValues DrawKeys(History& history, const Setup& setup) {
                     {"transactionCheckInterval", fmt::to_string(kTransactionCheckInterval)},
                     {"transactionCheckMax", "100000"},
                     {"cleanResourceInterval", "2000"},
+                    {"deleteFileBatchMax", "1000"},
+                    {"deleteCommitLogFilesInterval", "5"},
+                    {"deleteConsumeQueueFilesInterval", "5"},
                     {"channelExpiredTimeout", "86400000"},
                     {"serverChannelMaxIdleTimeSeconds", "86400"},
                     {"liteSubscriptionCheckTimeoutMills", "86400000"},
@@ -97,7 +101,7 @@ KeyValues DrawKeys(History& history, const Setup& setup) {
                     {"maxTransferBytesOnMessageInDisk", "4000000"},
                     {"maxHashSlotNum", "64"},
                     {"mappedFileSizeTimerLog", "4096"},
-                    pick("knob: mappedFileSizeCommitLog", {65'536, 16'384}),
+                    {"mappedFileSizeCommitLog", fmt::to_string(setup.log_file_size)},
                     pick("knob: mappedFileSizeConsumeQueue", {2000, 320}),
                     pick("knob: maxIndexNum", {1000, 32}),
                     pick("knob: hotTailSize", {65'536, 0}),
@@ -295,11 +299,13 @@ class Steps {
     stage_.Audit();
   }
 
-  // Long enough for the longest delay, and for reserve.time.
+  // Long enough for the longest delay, for reserve.time, and for log files to expire.
   void LetHoursPass() {
     constexpr hours kDowntime{2};
     constexpr Ms kTimeToExpire = 3000 + kLatency;
+    const bool files_expire = !deployment_.has_replicas() && !history_.OneIn("command: keep", 4);
     stage_.Settle(/*span=*/15'000);
+    const int64_t expiring_end = files_expire ? CatchUpAllConsumers(stage_) : 0;
     const Ms began = history_.now();
     history_.NoteFault("two hours of downtime");
     deployment_.Pause(kDowntime);
@@ -318,6 +324,7 @@ class Steps {
     Resume(began, /*was_clean=*/true);
     history_.Sleep(milliseconds(kTimeToExpire));
     stage_.Audit();
+    if (files_expire) ExpireLogFiles(stage_, began, expiring_end);
   }
 
   History& history_;

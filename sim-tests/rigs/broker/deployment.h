@@ -71,6 +71,7 @@ class Deployment {
   // Returns when a master serves. `judge` outlives all later calls.
   virtual void Start(const KeyValues& keys, Judge& judge) = 0;
   virtual BrokerMachine& master() = 0;
+  [[nodiscard]] virtual bool has_replicas() const { return false; }
   virtual Fault DrawFault() = 0;
   // Ends a fault that has lasted.
   virtual void MakeWhole() {}

@@ -7,18 +7,6 @@
 namespace rmq::simtest::rigs {
 namespace {
 
-void Set(Stage& stage, const std::string& line, std::function<void(Reference&)> change) {
-  stage.judge.Run(ChangeOf(
-      "set " + line, WithBody(wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig), line),
-      std::move(change)));
-}
-
-void SendSome(Stage& stage, int count) {
-  for (int i = 0; i < count; ++i) {
-    if (std::optional<Command> send = DrawSend(stage)) stage.judge.Run(*std::move(send));
-  }
-}
-
 // The limit is one request a second.
 void ReachRateLimit(Stage& stage, const std::string& key, const std::string& resource,
                     const std::function<void()>& make_requests) {
@@ -33,6 +21,18 @@ void ReachRateLimit(Stage& stage, const std::string& key, const std::string& res
 }
 
 }  // namespace
+
+void Set(Stage& stage, const std::string& lines, std::function<void(Reference&)> change) {
+  stage.judge.Run(ChangeOf(
+      "set " + lines, WithBody(wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig), lines),
+      std::move(change)));
+}
+
+void SendSome(Stage& stage, int count) {
+  for (int i = 0; i < count; ++i) {
+    if (std::optional<Command> send = DrawSend(stage)) stage.judge.Run(*std::move(send));
+  }
+}
 
 // ACCESS-60.
 void ReachStoredByteLimit(Stage& stage) {

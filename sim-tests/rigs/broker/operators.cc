@@ -177,20 +177,23 @@ std::optional<Command> DrawTopicChange(Stage& stage) {
                     needs);
 }
 
+Command PurgeOf(const std::string& topic) {
+  return {
+      .text = "purge " + topic,
+      .invariant = "I17",
+      .request = wire::MakeRequest(RequestCode::kPurgeTopic, wire::PurgeTopicRequestHeader{topic}),
+      .predict = [topic](Reference& state) { return state.Purge(topic); },
+      .read =
+          [](const RemotingCommand& response) {
+            const auto header = wire::DecodeHeader<wire::PurgeTopicResponseHeader>(response);
+            return header ? fmt::format("{} purged", header->purged_count) : "";
+          },
+      .may_be_cut_off = true};
+}
+
 std::optional<Command> DrawPurge(Stage& stage) {
   const std::string& topic = stage.history.PickOf("command: topic", stage.setup.topics).first;
-  return stage.From(
-      {.text = "purge " + topic,
-       .invariant = "I17",
-       .request = wire::MakeRequest(RequestCode::kPurgeTopic, wire::PurgeTopicRequestHeader{topic}),
-       .predict = [topic](Reference& state) { return state.Purge(topic); },
-       .read =
-           [](const RemotingCommand& response) {
-             const auto header = wire::DecodeHeader<wire::PurgeTopicResponseHeader>(response);
-             return header ? fmt::format("{} purged", header->purged_count) : "";
-           },
-       .may_be_cut_off = true},
-      {{"Topic:" + topic, Action::kAdminister}});
+  return stage.From(PurgeOf(topic), {{"Topic:" + topic, Action::kAdminister}});
 }
 
 std::optional<Command> DrawGroupChange(Stage& stage) {
@@ -253,6 +256,16 @@ void LookUpMessages(Stage& stage) {
        .read = std::bind_front(IdsIn, std::ref(stage))});
 }
 
+Command ResetOf(const CursorName& name, int64_t offset) {
+  const auto& [group, queue] = name;
+  const wire::ResetOffsetRequestHeader header{
+      .group = group, .topic = queue.topic, .queue_id = queue.id, .offset = offset};
+  return {.text = fmt::format("reset {} in {}/{} to {}", group, queue.topic, queue.id, offset),
+          .invariant = "I5",
+          .request = wire::MakeRequest(RequestCode::kInvokeBrokerToResetOffset, header),
+          .predict = [name, offset](Reference& state) { return state.ResetOffset(name, offset); }};
+}
+
 // A consumer that pulls then commits its old position, and follows the reset.
 void ResetOffsets(Stage& stage) {
   History& history = stage.history;
@@ -267,13 +280,7 @@ void ResetOffsets(Stage& stage) {
   if (!may_reset || !state.Exists(name) || !state.groups.at(group).may_consume) return;
   const Queue queue = state.QueueOf(name);
   const int64_t offset = queue.min + history.Draw("command: offset", queue.max() - queue.min + 1);
-  const wire::ResetOffsetRequestHeader header{
-      .group = group, .topic = name.topic, .queue_id = name.id, .offset = offset};
-  stage.judge.Run(
-      {.text = fmt::format("reset {} in {}/{} to {}", group, name.topic, name.id, offset),
-       .invariant = "I5",
-       .request = wire::MakeRequest(RequestCode::kInvokeBrokerToResetOffset, header),
-       .predict = [=](Reference& any) { return any.ResetOffset(cursor, offset); }});
+  stage.judge.Run(ResetOf(cursor, offset));
   if (pops) return;
   stage.judge.Run(CommitOf(cursor, queue.max()));
   stage.judge.Run(PullOf(stage, group, name, queue.max(), 1, queue.max()));

@@ -164,7 +164,9 @@ std::optional<Command> DrawLaterSend(Stage& stage) {
   if (!send.has_value()) return std::nullopt;
   if (stage.history.OneIn("command: timer", 2)) {
     send->kind = Send::Kind::kTimed;
-    send->delay = stage.history.Pick<Ms>("command: delay", {1000, 1700, 6000, 12'000, 1'800'000});
+    send->delay =
+        stage.history.Pick<Ms>("command: delay", {1000, 1700, 6000, 12'000, 1'800'000, 10'800'000});
+    stage.has_far_timer |= send->delay > 7'200'000;
   } else {
     send->kind = Send::Kind::kDelayed;
     send->level = stage.history.Pick("command: level", {1, 1, 2, 5, 6});

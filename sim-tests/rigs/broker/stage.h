@@ -24,6 +24,7 @@ inline constexpr Ms kPollTime = 600;
 struct Setup {
   bool has_access_control = false;
   bool has_message_groups = false;  // in all messages, or in none
+  int64_t log_file_size = 0;
   std::map<std::string, Topic> topics;
   std::map<std::string, Group> groups;
 };
@@ -105,6 +106,8 @@ struct Stage {
   // The topics whose readers are sent back after a deletion or a loss (BROKER-52), which the
   // reference leaves out.
   std::set<std::string> rewound;
+  // A timer that outlasts two hours keeps its log file, also after a recall or a drain.
+  bool has_far_timer = false;
   int password = 0;  // the last that the Normal user was given
 };
 
@@ -148,12 +151,21 @@ void ReachPullRateLimit(Stage& stage);
 void ReachPullSizeLimit(Stage& stage);
 void ConsumeAll(Stage& stage);
 void CheckTransactionChecks(Stage& stage);
+void SendSome(Stage& stage, int count);
+// Returns a position in the log. Nothing that is known to need a file lies before it.
+int64_t CatchUpAllConsumers(Stage& stage);
+// REQUIRES: two hours have passed since `caught_up_at`, when that function returned `end`.
+void ExpireLogFiles(Stage& stage, Ms caught_up_at, int64_t end);
 
 void CreateAll(Stage& stage);
 wire::RemotingCommand WithBody(wire::RemotingCommand request, std::string_view body);
 // A request that always succeeds.
 Command ChangeOf(std::string text, wire::RemotingCommand request,
                  std::function<void(Reference&)> change);
+// `lines` are settings, as in the broker's file.
+void Set(Stage& stage, const std::string& lines, std::function<void(Reference&)> change);
+Command PurgeOf(const std::string& topic);
+Command ResetOf(const CursorName& name, int64_t offset);
 Command PullOf(Stage& stage, const std::string& group, const QueueName& from, int64_t offset,
                int max_count, std::optional<int64_t> commit = std::nullopt, Ms poll_time = 0);
 Command CommitOf(const CursorName& name, int64_t offset);

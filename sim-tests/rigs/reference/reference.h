@@ -233,7 +233,7 @@ struct Reference {
   std::set<std::string> full_topics;                // They have reached their limit in bytes.
   std::map<std::string, Ms> next_request_times;     // by a rate limit of one request a second
   PullLimit pull_limit;
-  std::map<QueueName, int64_t> moved_counts;  // of dead letters, from the queue's start
+  std::map<QueueName, int64_t> moved_counts;  // of dead letters that are moved or consumed
   std::set<int> adopted;
   std::map<std::string, Group> groups;
   std::map<CursorName, Cursor> cursors;
