@@ -64,6 +64,7 @@ class ReplicaGroup final : public Deployment {
       members_[i].keys.append_range(KeysOf(i));
     }
     StartAll();
+    BackUp();
   }
 
   BrokerMachine& master() override { return members_[master_]; }
@@ -73,6 +74,7 @@ class ReplicaGroup final : public Deployment {
     // A member that has missed messages may come back just as another one fails.
     const bool returns_late = absent_.has_value() && history_.OneIn("command: late return", 2);
     if (!returns_late) MakeWhole();
+    if (!returns_late && history_.OneIn("command: backup", 3)) BackUp();
     if (master_ >= home_size_) return SwitchTo("east");
     if (!returns_late) {
       if (has_far_site_ && history_.OneIn("command: switch", 3)) return SwitchTo("west");
@@ -191,7 +193,7 @@ class ReplicaGroup final : public Deployment {
   // `recover` only ends what must not last.
   Fault DrawFaultOf(int member, bool is_whole) {
     BrokerMachine& broker = members_[member];
-    switch (history_.Draw("command: kind of fault", is_whole ? 8 : 3)) {
+    switch (history_.Draw("command: kind of fault", is_whole ? 9 : 3)) {
       case 0:
         return {.kind = "kill", .strike = [&] { broker.End(kKill); }, .ends_master = true};
       case 1:
@@ -211,23 +213,35 @@ class ReplicaGroup final : public Deployment {
                       if (broker.runs()) absent_.reset();
                     },
                 .lies_in_wait = true};
+      case 7:
+        return ReplaceDisk("lost disk", member, {});
       default:
-        return {.kind = "lost disk",
-                .strike =
-                    [&broker] {
-                      broker.End(kPowerCut);
-                      broker.machine().disk().Wipe();
-                    },
-                .recover =
-                    [this] {
-                      if (mode_ != Mode::kMasterAndSlave) AwaitMaster();
-                      Return();
-                      AwaitMaster();
-                      MakeWhole();
-                    },
-                .ends_master = true,
-                .records_loss = mode_ == Mode::kMasterAndSlave && member == master_};
+        return ReplaceDisk("restore", member, backups_[member]);
     }
+  }
+
+  void BackUp() {
+    backups_.clear();
+    for (BrokerMachine& member : members_) backups_.push_back(member.machine().disk().Image());
+  }
+
+  // ROLE-10: the member returns after the others have a master, as docs/production.md demands.
+  Fault ReplaceDisk(std::string kind, int member, const sim::DiskImage& image) {
+    return {.kind = std::move(kind),
+            .strike =
+                [&broker = members_[member], image] {
+                  broker.End(kPowerCut);
+                  broker.machine().disk().Restore(image);
+                },
+            .recover =
+                [this] {
+                  if (mode_ != Mode::kMasterAndSlave) AwaitMaster();
+                  Return();
+                  AwaitMaster();
+                  MakeWhole();
+                },
+            .ends_master = true,
+            .records_loss = mode_ == Mode::kMasterAndSlave && member == master_};
   }
 
   Fault DrawFaultOfAll() {
@@ -363,6 +377,7 @@ class ReplicaGroup final : public Deployment {
   const bool has_far_site_;  // with one learner, the last member
   sim::Machine& name_server_;
   std::deque<BrokerMachine> members_;
+  std::vector<sim::DiskImage> backups_;  // by member
   sim::Simulation::Machines controllers_;
   KeyValues access_keys_;  // for the NameServer and the controllers
   Judge* judge_ = nullptr;
