@@ -39,14 +39,16 @@ class ReplicaGroup final : public Deployment {
         home_size_(mode_ == Mode::kDLedger      ? 3
                    : mode_ == Mode::kController ? history.Pick("knob: members", {2, 3})
                                                 : 2),
-        has_far_site_(mode_ == Mode::kDLedger && history.OneIn("knob: second site", 3)),
+        has_far_site_(mode_ != Mode::kMasterAndSlave && history.OneIn("knob: second site", 3)),
         name_server_(sim_.AddMachine("namesrv")) {
     const sim::DiskOptions disk = DrawDisk(history);
     for (int i = 0; i < home_size_ + (has_far_site_ ? 1 : 0); ++i) {
       members_.emplace_back(history, fmt::format("n{}", i), disk);
     }
     const int controller_count =
-        mode_ == Mode::kController ? history.Pick("knob: controllers", {1, 3}) : 0;
+        mode_ == Mode::kController
+            ? history.Pick("knob: controllers", {1, 3}) + (has_far_site_ ? 1 : 0)
+            : 0;
     for (int i = 0; i < controller_count; ++i) {
       controllers_.push_back(&sim_.AddMachine(fmt::format("controller-{}", i), disk));
     }
@@ -126,9 +128,15 @@ class ReplicaGroup final : public Deployment {
  private:
   [[nodiscard]] int size() const { return static_cast<int>(members_.size()); }
 
-  std::string ControllerAddresses(bool with_ids) {
+  // SITE-5: the last controller is that of the second site.
+  [[nodiscard]] bool IsFarController(int64_t i) const {
+    return has_far_site_ && i + 1 == std::ssize(controllers_);
+  }
+
+  std::string ControllerAddresses(bool is_far, bool with_ids) {
     std::string list;
     for (const auto [i, machine] : std::views::enumerate(controllers_)) {
+      if (IsFarController(i) != is_far) continue;
       list += fmt::format("{}{}:9878;", with_ids ? fmt::format("n{}-", i) : "",
                           machine->ip().ToString());
     }
@@ -137,13 +145,15 @@ class ReplicaGroup final : public Deployment {
 
   KeyValues KeysOf(int member) {
     KeyValues keys = {{"namesrvAddr", Endpoint{name_server_.ip(), 9876}.ToString()}};
-    if (has_far_site_) keys.emplace_back("zone", member < home_size_ ? "east" : "west");
+    const bool is_far = member >= home_size_;
+    if (has_far_site_) keys.emplace_back("zone", is_far ? "west" : "east");
     if (mode_ == Mode::kMasterAndSlave) {
       keys.emplace_back("brokerRole", member == 0 ? "MASTER" : "SLAVE");
       keys.emplace_back("brokerId", fmt::to_string(member));
     } else if (mode_ == Mode::kController) {
       keys.emplace_back("enableControllerMode", "true");
-      keys.emplace_back("controllerAddr", ControllerAddresses(/*with_ids=*/false));
+      keys.emplace_back("controllerAddr", ControllerAddresses(is_far, /*with_ids=*/false));
+      if (is_far) keys.emplace_back("asyncLearner", "true");
     } else {
       std::string peers;
       for (int i = 0; i < size(); ++i) {
@@ -166,10 +176,11 @@ class ReplicaGroup final : public Deployment {
                  watch("the NameServer", namesrv::RunNameServer(ctx, runtime, {.overrides = keys}));
                });
     for (const auto [i, machine] : std::views::enumerate(controllers_)) {
-      KeyValues keys = {{"controllerDLegerGroup", "rig"},
-                        {"controllerDLegerPeers", ControllerAddresses(/*with_ids=*/true)},
-                        {"controllerDLegerSelfId", fmt::format("n{}", i)},
-                        {"controllerStorePath", "/store"}};
+      KeyValues keys = {
+          {"controllerDLegerGroup", "rig"},
+          {"controllerDLegerPeers", ControllerAddresses(IsFarController(i), /*with_ids=*/true)},
+          {"controllerDLegerSelfId", fmt::format("n{}", i)},
+          {"controllerStorePath", "/store"}};
       keys.append_range(access_keys_);
       sim_.Start(*machine, "controller", [watch, keys](Context& ctx, runtime::Runtime& runtime) {
         watch("a controller", controller::RunController(ctx, runtime, {.overrides = keys}));
