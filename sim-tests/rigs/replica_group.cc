@@ -108,6 +108,27 @@ class ReplicaGroup final : public Deployment {
     return fault;
   }
 
+  std::optional<Takeover> DrawTakeover() override {
+    const bool promotes = mode_ == Mode::kMasterAndSlave;
+    if (!promotes && (!has_far_site_ || master_ >= home_size_)) return std::nullopt;
+    const int successor = promotes ? 1 - master_ : home_size_;
+    const auto force = [this, promotes, successor] {
+      for (BrokerMachine& member : members_) member.End(kKill);
+      if (promotes) std::swap(members_[0].keys, members_[1].keys);  // HA-23
+      members_[successor].Start();
+      if (!promotes) OrderTakeover(successor);
+      AwaitMaster();
+    };
+    const auto rejoin = [this] {
+      for (BrokerMachine& member : members_) member.Start();
+      MakeWhole();
+    };
+    return Takeover{.kind = promotes ? "promotion of a slave that lags" : "takeover of a site",
+                    .stop_copy = [this, successor] { members_[successor].End(kKill); },
+                    .force = force,
+                    .rejoin = rejoin};
+  }
+
   // A member that returns does not disturb the master.
   void MakeWhole() override {
     Return();
@@ -308,6 +329,24 @@ class ReplicaGroup final : public Deployment {
       AwaitCalm();
     };
     return {.kind = "switch of sites", .strike = order, .recover = recover};
+  }
+
+  // SITE-12, SITE-32.
+  void OrderTakeover(int member) {
+    const std::string address = members_[member].address();
+    wire::SiteStatus status;
+    history_.Await(kLongestOutage, [&] {
+      const auto response = judge_->Ask(address, wire::MakeRequest(RequestCode::kGetSiteStatus));
+      if (response) status = wire::FromJson<wire::SiteStatus>(response->body).value_or({});
+      return !status.member.empty();
+    });
+    const wire::RemotingCommand order =
+        WithBody(wire::MakeRequest(RequestCode::kTakeOverSite),
+                 wire::ToJson(wire::SiteOrder{status.site, status.generation, {status.member}}));
+    for (int attempt = 0; attempt < 3; ++attempt) {
+      static_cast<void>(judge_->Ask(address, order));
+      if (history_.Await(seconds(2), [this] { return FindMaster(); })) return;
+    }
   }
 
   void Isolate(int member) {

@@ -156,7 +156,9 @@ class Steps {
  private:
   void RunStep() {
     stage_.Settle(kPollTime + kLongestBurst);
-    switch (history_.Draw("command: kind of step", 63)) {
+    switch (history_.Draw("command: kind of step", 64)) {
+      case 63:
+        return RunTakeover();
       case 61:
       case 60:
         return MoveMessagesAway(stage_);
@@ -297,6 +299,34 @@ class Steps {
     if (fault.records_loss) stage_.rewound.insert_range(Stage::kPlainTopics);
     Resume(began, fault.is_clean);
     stage_.Audit();
+  }
+
+  // The new master must be as the old one was when the copy stopped. What it lacks must be listed
+  // when the old master has returned, and a recovery must deliver it once.
+  void RunTakeover() {
+    deployment_.MakeWhole();
+    const std::optional<Deployment::Takeover> takeover = deployment_.DrawTakeover();
+    if (!takeover.has_value()) return;
+    stage_.Settle(/*span=*/3 * kTimeToSave + kLongestBurst);
+    stage_.Audit();
+    history_.Sleep(milliseconds(kTimeToSave));
+    const std::vector<wire::Recoverable> known = ListRecoverable(stage_);
+    const std::map<QueueName, Queue> copied = stage_.reference().queues;
+    takeover->stop_copy();
+    SendSome(stage_, history_.Draw("command: lost sends", 6));
+    stage_.repeatable_sends.clear();
+    history_.Sleep(milliseconds(kLatency));  // Each member at the home notes the commit (HA-121).
+    stage_.judge.Change([&](Reference& state) { state.CutBackTo(copied); });
+    const Ms began = history_.now();
+    history_.NoteFault(takeover->kind);
+    takeover->force();
+    stage_.rewound.insert_range(Stage::kPlainTopics);
+    Resume(began, /*was_clean=*/false);
+    stage_.Audit();
+    stage_.Settle(kLongestBurst);
+    SendSome(stage_, 2);
+    takeover->rejoin();
+    RecoverSavedRecords(stage_, known);
   }
 
   // Long enough for the longest delay, for reserve.time, and for log files to expire.

@@ -66,6 +66,14 @@ class Deployment {
     bool is_clean = false;
   };
 
+  // The steps by which a member that lacks acknowledged messages becomes the master.
+  struct Takeover {
+    std::string kind;
+    std::function<void()> stop_copy;  // The master goes on without that member.
+    std::function<void()> force;      // All others end. It returns when that member serves.
+    std::function<void()> rejoin;     // It returns when the others follow.
+  };
+
   virtual ~Deployment() = default;
 
   // Returns when a master serves. `judge` outlives all later calls.
@@ -73,6 +81,8 @@ class Deployment {
   virtual BrokerMachine& master() = 0;
   [[nodiscard]] virtual bool has_replicas() const { return false; }
   virtual Fault DrawFault() = 0;
+  // REQUIRES: no fault lasts.
+  virtual std::optional<Takeover> DrawTakeover() { return std::nullopt; }
   // Ends a fault that has lasted.
   virtual void MakeWhole() {}
   // Stops all servers, and starts them again after `duration`.

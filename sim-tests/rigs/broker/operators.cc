@@ -112,23 +112,24 @@ std::string IdsIn(Stage& stage, const RemotingCommand& response) {
   return fmt::to_string(fmt::join(ids, " "));
 }
 
-std::optional<wire::Recoverable> NewestRemovalOf(Stage& stage, const std::string& topic) {
-  std::optional<wire::Recoverable> newest;
-  stage.judge.Run({.text = "list what can be recovered",
-                   .invariant = "I14",
-                   .request = wire::MakeRequest(RequestCode::kListRecoverable),
-                   .predict = [](Reference&) { return Reply(); },
-                   .read =
-                       [&](const RemotingCommand& response) {
-                         const auto list = wire::FromJson<wire::RecoverableList>(response.body);
-                         for (const wire::Recoverable& item : list.value_or({}).items) {
-                           if (item.topic == topic && item.kind != wire::kChangedOffsetsKind) {
-                             newest = item;
-                           }
-                         }
-                         return "";
-                       }});
-  return newest;
+constexpr Ms kLongestRecovery = 2000;
+
+void RecoverEntry(Stage& stage, const std::string& id, std::function<void(Reference&)> change) {
+  const wire::RecoveryOrder order{id, /*allows_late=*/true, /*includes_consumed=*/true};
+  stage.judge.Run(ChangeOf("recover " + id,
+                           WithBody(wire::MakeRequest(RequestCode::kRecover), wire::ToJson(order)),
+                           std::move(change)));
+  const auto is_done = [&](const wire::Recoverable& item) {
+    return item.id == id && item.state == wire::kRecoveryDone;
+  };
+  if (!stage.history.Await(milliseconds(kLongestRecovery),
+                           [&] { return std::ranges::any_of(ListRecoverable(stage), is_done); })) {
+    stage.history.Violate("I15", fmt::format("the recovery of {} does not end", id));
+  }
+  stage.judge.Change([now = stage.history.now()](Reference& state) {
+    for (Waiting& one : state.waiting) one.due.until = std::max(one.due.until, now);
+  });
+  stage.Audit();
 }
 
 }  // namespace
@@ -288,36 +289,54 @@ void ResetOffsets(Stage& stage) {
   history.Sleep(milliseconds(kTimeToSave));  // The end of a reset is saved like a commit.
 }
 
+std::vector<wire::Recoverable> ListRecoverable(Stage& stage) {
+  wire::RecoverableList list;
+  Command ask = ChangeOf("list what can be recovered",
+                         wire::MakeRequest(RequestCode::kListRecoverable), [](Reference&) {});
+  ask.read = [&](const RemotingCommand& response) {
+    list = wire::FromJson<wire::RecoverableList>(response.body).value_or({});
+    return "";
+  };
+  stage.judge.Run(std::move(ask));
+  return list.items;
+}
+
 void RecoverTopic(Stage& stage) {
-  constexpr Ms kLongestRecovery = 2000;
   History& history = stage.history;
   const std::string& topic = history.PickOf("command: topic", Stage::kPlainTopics);
   stage.Settle(kLongestRecovery + kLongestBurst);
   stage.Audit();
   const auto has_removal = [&](const Reference& state) { return state.removals.contains(topic); };
   if (!std::ranges::all_of(stage.judge.candidates(), has_removal)) return;
-  const std::optional<wire::Recoverable> entry = NewestRemovalOf(stage, topic);
-  if (!entry.has_value() || entry->state != wire::kRecoveryAvailable) {
+  wire::Recoverable newest;
+  for (const wire::Recoverable& item : ListRecoverable(stage)) {
+    if (item.topic == topic && item.kind != wire::kChangedOffsetsKind) newest = item;
+  }
+  if (newest.state != wire::kRecoveryAvailable) {
     return history.Violate("I14", fmt::format("the removal of {} can't be recovered", topic));
   }
   std::erase_if(stage.repeatable_sends, [&](const Send& send) { return send.to.topic == topic; });
-  stage.judge.Run(
-      {.text = fmt::format("recover {}", topic),
-       .invariant = "I1",
-       .request = WithBody(wire::MakeRequest(RequestCode::kRecover),
-                           wire::ToJson(wire::RecoveryOrder{entry->id, /*allows_late=*/true,
-                                                            /*includes_consumed=*/true})),
-       .predict = [topic](Reference& state) { return state.Recover(topic); }});
-  const auto is_done = [&] {
-    return NewestRemovalOf(stage, topic).value_or({}).state == wire::kRecoveryDone;
-  };
-  if (!history.Await(milliseconds(kLongestRecovery), is_done)) {
-    history.Violate("I15", fmt::format("the recovery of {} does not end", topic));
+  RecoverEntry(stage, newest.id, [topic](Reference& state) { state.Recover(topic); });
+}
+
+// HA-120 to HA-122. Members whose logs end differently have an entry each, with the same messages.
+void RecoverSavedRecords(Stage& stage, const std::vector<wire::Recoverable>& known) {
+  std::map<std::string, int64_t> counts;  // by topic
+  for (const auto& [to, message] : stage.reference().cut_off) ++counts[to.topic];
+  for (const wire::Recoverable& item : ListRecoverable(stage)) {
+    if (std::ranges::contains(known, item.id, &wire::Recoverable::id)) continue;
+    if (item.message_counts != counts || (!counts.empty() && !item.was_acknowledged)) {
+      return stage.history.Violate(
+          "I1",
+          fmt::format("the saved records are listed wrongly ({} has {}{}, expected {})", item.id,
+                      item.message_counts, item.was_acknowledged ? "" : " unacknowledged", counts));
+    }
+    stage.Settle(kLongestRecovery + kLongestBurst);
+    RecoverEntry(stage, item.id, &Reference::RecoverCutOff);
   }
-  stage.judge.Change([&](Reference& state) {
-    for (Waiting& one : state.waiting) one.due.until = std::max(one.due.until, history.now());
-  });
-  stage.Audit();
+  if (!stage.reference().cut_off.empty()) {
+    stage.history.Violate("I1", fmt::format("lost messages are not listed ({})", counts));
+  }
 }
 
 }  // namespace rmq::simtest::rigs

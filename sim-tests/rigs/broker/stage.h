@@ -10,6 +10,7 @@
 
 #include "rigs/broker/judge.h"
 #include "wire/message.h"
+#include "wire/recovery.h"
 
 namespace rmq::simtest::rigs {
 
@@ -144,6 +145,9 @@ std::optional<Command> DrawAdoption(Stage& stage);
 void LookUpMessages(Stage& stage);
 void ResetOffsets(Stage& stage);
 void RecoverTopic(Stage& stage);
+std::vector<wire::Recoverable> ListRecoverable(Stage& stage);
+// Recovers each entry that is not among `known`.
+void RecoverSavedRecords(Stage& stage, const std::vector<wire::Recoverable>& known);
 void MoveMessagesAway(Stage& stage);
 void ReachStoredByteLimit(Stage& stage);
 void ReachSendRateLimit(Stage& stage);

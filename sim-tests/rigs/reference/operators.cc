@@ -86,7 +86,7 @@ void Reference::Expire() {
 }
 
 // RECOVER-6 and RECOVER-7, with the consumed messages.
-Reply Reference::Recover(const std::string& topic) {
+void Reference::Recover(const std::string& topic) {
   const Removal removal = removals.extract(topic).mapped();
   const bool is_absent = !topics.contains(topic);
   if (is_absent) topics[topic] = removal.deleted.value_or(Topic());
@@ -104,7 +104,21 @@ Reply Reference::Recover(const std::string& topic) {
     for (const Message& message : messages) Append(name, message);
   }
   for (const Waiting& parked : removal.parked) waiting.push_back({parked.message, parked.to, now});
-  return {};
+}
+
+// SITE-14, HA-25. A lite topic loses its messages with its parent, and gets them back with it.
+void Reference::CutBackTo(const std::map<QueueName, Queue>& copied) {
+  for (const auto& [name, queue] : std::exchange(queues, copied)) {
+    if (!topics.contains(name.topic)) continue;
+    for (const Message& message : queue.messages | std::views::drop(QueueOf(name).max())) {
+      cut_off.emplace_back(name, message);
+    }
+  }
+}
+
+// RECOVER-11, RECOVER-12.
+void Reference::RecoverCutOff() {
+  for (const auto& [to, message] : std::exchange(cut_off, {})) Append(to, message);
 }
 
 // BROKER-ADMIN-15, POP-15.

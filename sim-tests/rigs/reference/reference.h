@@ -227,11 +227,12 @@ struct Reference {
   std::map<std::string, Topic> topics;
   std::map<QueueName, Queue> queues;
   std::vector<Waiting> waiting;
-  std::map<std::string, Transaction> transactions;  // by message id
-  std::set<ContentPtr> remembered;                  // for deduplication
-  std::map<std::string, Removal> removals;          // by topic
-  std::set<std::string> full_topics;                // They have reached their limit in bytes.
-  std::map<std::string, Ms> next_request_times;     // by a rate limit of one request a second
+  std::map<std::string, Transaction> transactions;     // by message id
+  std::set<ContentPtr> remembered;                     // for deduplication
+  std::map<std::string, Removal> removals;             // by topic
+  std::vector<std::pair<QueueName, Message>> cut_off;  // by a takeover
+  std::set<std::string> full_topics;                   // They have reached their limit in bytes.
+  std::map<std::string, Ms> next_request_times;        // by a rate limit of one request a second
   PullLimit pull_limit;
   std::map<QueueName, int64_t> moved_counts;  // of dead letters that are moved or consumed
   std::set<int> adopted;
@@ -270,7 +271,10 @@ struct Reference {
   // --- operators ---
   Reply DeleteTopic(const std::string& topic);
   Reply Purge(const std::string& topic);
-  Reply Recover(const std::string& topic);
+  void Recover(const std::string& topic);
+  // A takeover makes `copied` the queues. REQUIRES: only sends have changed them since.
+  void CutBackTo(const std::map<QueueName, Queue>& copied);
+  void RecoverCutOff();
   Reply ResetOffset(const CursorName& name, int64_t offset);
   // What a drain moves. A dead letter has no `due`.
   [[nodiscard]] std::vector<Waiting> Movable() const;
