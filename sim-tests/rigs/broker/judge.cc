@@ -35,6 +35,10 @@ std::string InWords(const Reply& reply) {
   return fmt::format("[{} {}]", wire::ResponseCodeName(reply.code), reply.facts);
 }
 
+std::string Difference(const Command& command, const Reply& got, const Reply& right) {
+  return fmt::format(" ({}: got {}, expected {})", command.text, InWords(got), InWords(right));
+}
+
 }  // namespace
 
 std::string PasswordNumber(int number) {
@@ -167,6 +171,16 @@ void Judge::Conclude(const Calls& calls, bool had_fault) {
     call->reply = reply;
     if (!IsInTime(*call, had_fault)) return;
   }
+  // Most commands go alone and get a response. They need no search, and so no copy of the state.
+  if (calls.size() == 1 && candidates_.size() == 1 && calls[0]->command.poll_time == 0) {
+    if (const std::optional<Reply>& reply = calls[0]->reply) {
+      const Reply right = Predict(calls[0]->command, calls[0]->time, candidates_[0]);
+      candidates_[0].now = {};
+      if (!right.Allows(*reply))
+        Report(calls[0]->command, Difference(calls[0]->command, *reply, right));
+      return;
+    }
+  }
   // A held pop may also have made dead letters when it came.
   Calls with_arrivals = calls;
   for (const auto& call : calls) {
@@ -218,25 +232,23 @@ void Judge::Search(Reference state, const Calls& left, std::vector<Reference>& f
 void Judge::ReportMismatch(const Calls& calls) {
   Reference state = candidates_.front();
   std::string text;
-  std::string_view invariant;
+  const Command* first = nullptr;
   for (const auto& call : calls) {
     const Reply right = Predict(call->command, call->time, state);
     const Reply reply = call->reply.value_or(right);
     if (right.Allows(reply)) continue;
-    if (invariant.empty()) {
-      invariant = call->command.invariant;
-      text = fmt::format("the response to {} is wrong",
-                         wire::RequestCodeName(call->command.request.code));
-    }
-    text += fmt::format(" ({}: got {}, expected {})", call->command.text, InWords(reply),
-                        InWords(right));
-  }
-  if (invariant.empty()) {
-    invariant = "I15";
-    text = "a held poll was not woken";
+    if (first == nullptr) first = &call->command;
+    text += Difference(call->command, reply, right);
   }
   if (calls.size() > 1) text += ", and no other order of the burst fits";
-  history_.Violate(invariant, text);
+  if (first == nullptr) return history_.Violate("I15", "a held poll was not woken" + text);
+  Report(*first, text);
+}
+
+void Judge::Report(const Command& command, const std::string& difference) {
+  history_.Violate(command.invariant,
+                   fmt::format("the response to {} is wrong{}",
+                               wire::RequestCodeName(command.request.code), difference));
 }
 
 }  // namespace rmq::simtest::rigs

@@ -99,6 +99,7 @@ class Judge final : private remoting::RequestHandler {
   [[nodiscard]] bool IsInTime(Call& call, bool had_fault);
   static void Search(Reference state, const Calls& left, std::vector<Reference>& found);
   void ReportMismatch(const Calls& calls);
+  void Report(const Command& command, const std::string& difference);
 
   History& history_;
   const bool signs_;

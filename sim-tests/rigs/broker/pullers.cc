@@ -151,7 +151,7 @@ std::optional<Command> DrawSendBack(Stage& stage) {
                      .request = wire::MakeRequest(RequestCode::kConsumerSendMsgBack, header),
                      .predict =
                          [=](Reference& state) {
-                           const Queue queue = state.QueueOf(from);
+                           const Queue& queue = state.QueueOf(from);
                            if (offset < queue.min || offset >= queue.max()) {
                              return Reply{wire::ResponseCode::kSystemError};
                            }

@@ -46,7 +46,7 @@ Reply Reference::Pull(const std::string& group, const QueueName& from, int64_t o
                       int max_count, std::optional<int64_t> commit) {
   if (ExceedsPullRate(group, from)) return {kFlowControl};
   if (std::optional<Reply> refusal = RefusalToConsume(group, from)) return *refusal;
-  const Queue queue = QueueOf(from);
+  const Queue& queue = QueueOf(from);
   const auto reply = [&](wire::ResponseCode code, int64_t next, const std::string& found = "") {
     return Reply{code, fmt::format("{} to {}, next {}{}", queue.min, queue.max(), next, found)};
   };
@@ -144,7 +144,7 @@ Reply Reference::Members() const {
 // --- popping ---
 
 std::vector<int64_t> Reference::Backlog(const CursorName& name) const {
-  const Queue queue = QueueOf(name.second);
+  const Queue& queue = QueueOf(name.second);
   const Cursor cursor = cursors.contains(name) ? cursors.at(name) : Cursor();
   std::vector<int64_t> offsets;
   for (int64_t offset = std::max(queue.min, cursor.floor); offset < queue.max(); ++offset) {
@@ -176,7 +176,7 @@ struct Offer {
 
 // It also makes the dead letters that the pop comes upon (POP-8).
 Offer OfferOf(Reference& reference, const CursorName& name, bool one_per_message_group) {
-  const Queue queue = reference.QueueOf(name.second);
+  const Queue& queue = reference.QueueOf(name.second);
   const bool is_in_order = IsInOrder(reference, name);
   const auto group_of = [&](int64_t offset) {
     return IsLite(name.second) ? "" : queue.messages[offset].content->message_group;

@@ -20,9 +20,10 @@ std::string Describe(int64_t offset, const std::string& id, int retry_count) {
                           : fmt::format(" {}:{}+{}", offset, id, retry_count);
 }
 
-Queue Reference::QueueOf(const QueueName& name) const {
+const Queue& Reference::QueueOf(const QueueName& name) const {
+  static const Queue kEmpty;
   const auto found = queues.find(name);
-  return found == queues.end() ? Queue() : found->second;
+  return found == queues.end() ? kEmpty : found->second;
 }
 
 // With the lite topics of a parent.
@@ -73,7 +74,7 @@ std::optional<Reply> FirstSendOf(const Reference& reference, const Send& send) {
   if (!reference.remembered.contains(content)) return std::nullopt;
   const auto is_it = [&](const Message& message) { return message == Message{content}; };
   if (std::ranges::any_of(reference.waiting, is_it, &Waiting::message)) return Reply();
-  const Queue queue = reference.QueueOf(send.to);
+  const Queue& queue = reference.QueueOf(send.to);
   for (int64_t offset = queue.min; offset < queue.max(); ++offset) {
     if (!is_it(queue.messages[offset])) continue;
     return send.kind == Send::Kind::kPlain ? Reply{.facts = fmt::format("at {}", offset)} : Reply();
@@ -168,8 +169,8 @@ void Reference::AdvanceTo(Span time) {
 }
 
 void Reference::Deliver(const QueueName& to, const std::vector<std::pair<std::string, int>>& hint) {
-  const Queue before = QueueOf(to);
-  for (const auto& [id, retry_count] : hint | std::views::drop(before.max() - before.min)) {
+  const int64_t known_count = QueueOf(to).max() - QueueOf(to).min;
+  for (const auto& [id, retry_count] : hint | std::views::drop(known_count)) {
     const auto next = std::ranges::find_if(waiting, [&](const Waiting& one) {
       return one.to == to && one.message.content->id == id &&
              one.message.retry_count == retry_count && one.due.from <= now.until;

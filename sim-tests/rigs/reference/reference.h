@@ -296,7 +296,7 @@ struct Reference {
   void Expire();
 
   // --- parts of the above ---
-  [[nodiscard]] Queue QueueOf(const QueueName& name) const;
+  [[nodiscard]] const Queue& QueueOf(const QueueName& name) const;
   [[nodiscard]] std::vector<QueueName> QueuesOf(const std::string& topic) const;
   [[nodiscard]] bool Exists(const QueueName& name) const;
   [[nodiscard]] bool Selects(const std::string& group, const Message& message) const;
