@@ -50,6 +50,7 @@ bool Clash(DrawCommand pop, DrawCommand change) {
 Setup DrawSetup(History& history) {
   Setup setup{.has_access_control = history.OneIn("knob: access control", 3),
               .has_message_groups = history.OneIn("knob: message groups", 2),
+              .awaits_locks = history.OneIn("knob: await locks", 4),
               .log_file_size = history.Pick("knob: log files", {65'536, 16'384, 8192})};
   for (const std::string& name : Stage::kPlainTopics) {
     Topic& topic = setup.topics[name];
@@ -248,6 +249,7 @@ class Steps {
   }
 
   void Reconnect() {
+    master_process_ = &deployment_.master().process();
     stage_.judge.ConnectTo(deployment_.master().address());
     history_.Sleep(milliseconds(50));
     stage_.JoinProducers();
@@ -255,7 +257,8 @@ class Steps {
 
   void Resume(Ms outage_began, bool was_clean) {
     const Span outage{outage_began, history_.now()};
-    stage_.judge.Change([&](Reference& state) { state.Interrupt(outage, was_clean); });
+    const bool is_same = master_process_ == &deployment_.master().process();
+    stage_.judge.Change([&](Reference& state) { state.Interrupt(outage, was_clean, is_same); });
     Reconnect();
   }
 
@@ -360,6 +363,7 @@ class Steps {
   History& history_;
   Deployment& deployment_;
   Stage stage_;
+  const sim::Process* master_process_ = nullptr;
   std::vector<Weighted> kinds_;  // each as often as its weight
 };
 

@@ -162,6 +162,12 @@ std::optional<Command> DrawSendBack(Stage& stage) {
 }
 
 std::optional<Command> DrawLock(Stage& stage) {
+  const Ms now = stage.history.now();
+  for (const Reference& state : stage.judge.candidates()) {
+    for (const auto& [holder, end] : state.locks | std::views::values) {
+      if (end.from <= now + kLongestBurst && end.until > now) return std::nullopt;
+    }
+  }
   const std::string client = stage.history.Pick("command: member", {"c0", "c1"});
   return stage.From({.text = "take the lock for " + client,
                      .invariant = "I8",

@@ -147,7 +147,7 @@ void Stage::Settle(Ms span) {
     Ms certain_at = now;
     bool has_arrivals = false;
     for (const Reference& state : judge.candidates()) {
-      for (const Span& due : state.Uncertainties()) {
+      for (const Span& due : state.Uncertainties(setup.awaits_locks)) {
         if (due.from <= now + span) certain_at = std::max(certain_at, due.until);
       }
       has_arrivals |= std::ranges::any_of(state.waiting,

@@ -25,6 +25,8 @@ inline constexpr Ms kPollTime = 600;
 struct Setup {
   bool has_access_control = false;
   bool has_message_groups = false;  // in all messages, or in none
+  // False: while a lock may be ending, which can take a minute, the other commands go on.
+  bool awaits_locks = false;
   int64_t log_file_size = 0;
   std::map<std::string, Topic> topics;
   std::map<std::string, Group> groups;

@@ -143,11 +143,13 @@ Reply Reference::Recall(const std::string& id) {
 
 // --- time ---
 
-std::vector<Span> Reference::Uncertainties() const {
+std::vector<Span> Reference::Uncertainties(bool with_locks) const {
   std::vector<Span> spans;
   spans.reserve(waiting.size());
   for (const Waiting& one : waiting) spans.push_back(one.due);
-  for (const auto& [client, end] : locks | std::views::values) spans.push_back(end);
+  for (const auto& [client, end] : locks | std::views::values) {
+    if (with_locks) spans.push_back(end);
+  }
   for (const Cursor& cursor : cursors | std::views::values) {
     for (const Lease& lease : cursor.leases | std::views::values) spans.push_back(lease.due);
   }
@@ -192,9 +194,9 @@ void Reference::Deliver(const QueueName& to, const std::vector<std::pair<std::st
   });
 }
 
-void Reference::Interrupt(Span outage, bool was_clean) {
-  constexpr Ms kLeaseClockSetback = 10'000 + kLatency;  // POP-3
-  constexpr Ms kTimeToMarkARollback = 3000;             // BROKER-86
+void Reference::Interrupt(Span outage, bool was_clean, bool is_same_process) {
+  constexpr Ms kTimeToMarkARollback = 3000;                                  // BROKER-86
+  const Ms lease_clock_setback = (is_same_process ? 0 : 10'000) + kLatency;  // POP-3
   members.clear();
   for (Waiting& one : waiting) {
     one.due.until = std::max(one.due.until, outage.until + kTimerPrecision + kLatency);
@@ -210,8 +212,8 @@ void Reference::Interrupt(Span outage, bool was_clean) {
     if (was_clean || cursor.saved_at <= outage.from) cursor.unsaved_over.clear();
     cursor.saved_at = INT64_MAX;  // Committed finds out.
     for (Lease& lease : cursor.leases | std::views::values) {
-      if (lease.due.until < outage.from - kLeaseClockSetback) continue;
-      lease.due.until += outage.until - outage.from + kLeaseClockSetback;
+      if (lease.due.until < outage.from - lease_clock_setback) continue;
+      lease.due.until += outage.until - outage.from + lease_clock_setback;
     }
   }
 }

@@ -286,12 +286,12 @@ struct Reference {
 
   // --- time and faults ---
   // The spans within which something falls due.
-  [[nodiscard]] std::vector<Span> Uncertainties() const;
+  [[nodiscard]] std::vector<Span> Uncertainties(bool with_locks) const;
   void AdvanceTo(Span time);
   // Moves the due messages of a queue into it. `hint` has the queue's messages from its minimum on.
   void Deliver(const QueueName& to, const std::vector<std::pair<std::string, int>>& hint);
-  // The master was out of service within `outage`, and may be another process now.
-  void Interrupt(Span outage, bool was_clean);
+  // The master was out of service within `outage`.
+  void Interrupt(Span outage, bool was_clean, bool is_same_process);
   // The time of all topics with a reserve.time has passed for the messages that they have now.
   void Expire();
 
