@@ -347,6 +347,7 @@ class Steps {
     stage_.judge.Change([&](Reference& state) {
       state.now = {history_.now(), history_.now() + kTimeToExpire};
       state.Expire();
+      state.adopted.clear();
       // POP-3: leases do not run meanwhile.
       for (Cursor& cursor : state.cursors | std::views::values) {
         for (Lease& lease : cursor.leases | std::views::values) {
