@@ -320,10 +320,14 @@ class ReplicaGroup final : public Deployment {
       static_cast<void>(judge_->Ask(master().address(), std::move(request)));
     };
     const auto recover = [this, site] {
+      // A learner may still lack the probe that FindMaster has just sent.
       const auto has_moved = [&] {
-        return FindMaster() && (master_ >= home_size_) == (site == "west") && IsWhole();
+        return FindMaster() && (master_ >= home_size_) == (site == "west");
       };
-      if (!history_.Await(kLongestOutage, has_moved)) {
+      const Ms began = history_.now();
+      if (!history_.Await(kLongestOutage, has_moved) ||
+          !history_.Await(kLongestOutage - milliseconds(history_.now() - began),
+                          [this] { return IsWhole(); })) {
         history_.Violate("I15", "the replica group does not move to " + site);
       }
       AwaitCalm();
