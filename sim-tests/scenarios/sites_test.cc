@@ -87,6 +87,23 @@ SIM_TEST(DLedgerSites, ASwitchNeedsOnlyAMajorityOfTheOldHome) {
   EXPECT_EQ(s.Read(s.MasterAt("west")), sent);
 }
 
+// SITE-22. The successor has not yet heard its controllers for a second (CONTROLLER-11).
+SIM_TEST(ControllerSites, ASwitchToMembersThatHaveJustStartedSucceedsAtOnce) {
+  TwoSites s(ctx, sim, GroupMode::kController);
+  const int master = s.Begin();
+  s.Kill("west");
+  s.SleepFor(seconds(1));
+  s.Start("west");
+  const auto order =
+      client::RequestWithJson(wire::RequestCode::kSwitchSite, wire::SiteOrder{"west"});
+  s.ChangeLink({.latency = milliseconds(1)});
+  while (s.Ask(master, order).response_code() != ResponseCode::kSuccess)
+    s.SleepFor(milliseconds(10));
+  const Tick ordered = s.now();
+  s.MasterAt("west");
+  EXPECT_LT(s.now() - ordered, seconds(3));
+}
+
 // SITE-21. The master is killed at another moment of the switch for each seed.
 SITES_TEST(AnInterruptedSwitchIsFinishedByRepeatingIt, 12) {
   const int master = s.Begin();

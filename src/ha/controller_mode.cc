@@ -188,9 +188,17 @@ raft::WitnessCampaign::Candidate ControllerMode::MakeCandidate(Tick now) const {
 
 Result<void> ControllerMode::Campaign(Context& ctx, bool is_transfer) {
   // SITE-22: a leader that has given up its sets hands over to a learner.
-  const bool moves_home = is_transfer && LastHome(node()).first_term > election()->term();
+  const auto moves_home = [&] {
+    return is_transfer && LastHome(node()).first_term > election()->term();
+  };
+  // The learner gets only this campaign, which it would give up before that time.
+  const nanoseconds wait = kTimeToBeHeard - controllers_.AllHaveAnsweredFor(ctx.Now());
+  if (moves_home() && wait > nanoseconds(0)) {
+    Context stoppable = ctx.WithCancellation(election().role_scope());
+    if (!stoppable.SleepFor(wait).has_value()) return {};
+  }
   Result<void> may_lead = CheckGeneration();
-  if (IsLearner(node().OwnEntry()) && !moves_home && may_lead.has_value()) {
+  if (IsLearner(node().OwnEntry()) && !moves_home() && may_lead.has_value()) {
     may_lead =
         Fail(ErrorCode::kUnavailable,
              fmt::format("this member is {}; waiting for a leader{}",
