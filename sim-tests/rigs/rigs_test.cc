@@ -27,12 +27,12 @@ void ExpectToPass(std::string_view world, uint64_t seed_count) {
   EXPECT_GT(fault_count, seed_count);
 }
 
-// RIG-2, RIG-3, RIG-4, RIG-5, RIG-6.
+// RIG-2, RIG-3, RIG-4, RIG-5, RIG-6, RIG-9.
 TEST(Rigs, ABrokerRespondsAsTheReference) {
   ExpectToPass("broker", WholeOrPart(400, 60));
 }
 
-// RIG-7.
+// RIG-7, RIG-10.
 TEST(Rigs, AReplicaGroupRespondsAsOneBroker) {
   ExpectToPass("replicas", WholeOrPart(100, 20));
 }
