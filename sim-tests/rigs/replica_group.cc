@@ -409,8 +409,14 @@ class ReplicaGroup final : public Deployment {
   }
 
   bool IsWhole() {
+    // The master may still list the connection of a member that has lost power.
+    for (int member = 0; member < size(); ++member) {
+      const auto link = StatusOf(member).value_or({}).ha_client_runtime_info;
+      if (member != master_ && link.value_or({}).master_addr.empty()) return false;
+    }
     const wire::HaRuntimeInfo status = StatusOf(master_).value_or({});
     const auto is_up_to_date = [](const wire::HaConnectionRuntimeInfo& replica) {
+      if (replica.catching_up.value_or(false)) return false;
       return replica.in_sync || (replica.learner.value_or(false) && replica.diff == 0);
     };
     return status.master && !status.pending_change.has_value() &&
