@@ -119,9 +119,10 @@ class ReplicaGroup final : public Deployment {
       if (!promotes) OrderTakeover(successor);
       AwaitMaster();
     };
-    const auto rejoin = [this] {
+    const auto rejoin = [this, promotes] {
       for (BrokerMachine& member : members_) member.Start();
       MakeWhole();
+      if (promotes) BackUp();  // With an older image, the master needs a promotion again (HA-24).
     };
     return Takeover{.kind = promotes ? "promotion of a slave that lags" : "takeover of a site",
                     .stop_copy = [this, successor] { members_[successor].End(kKill); },

@@ -314,12 +314,12 @@ class Steps {
     stage_.Audit();
     history_.Sleep(milliseconds(kTimeToSave));
     const std::vector<wire::Recoverable> known = ListRecoverable(stage_);
-    const std::map<QueueName, Queue> copied = stage_.reference().queues;
+    const Reference copied = stage_.reference();
     takeover->stop_copy();
     SendSome(stage_, history_.Draw("command: lost sends", 6));
     stage_.repeatable_sends.clear();
     history_.Sleep(milliseconds(kLatency));  // Each member at the home notes the commit (HA-121).
-    stage_.judge.Change([&](Reference& state) { state.CutBackTo(copied); });
+    stage_.judge.Change([&](Reference& state) { state.CutBackTo(copied.queues); });
     const Ms began = history_.now();
     history_.NoteFault(takeover->kind);
     takeover->force();
@@ -329,7 +329,7 @@ class Steps {
     stage_.Settle(kLongestBurst);
     SendSome(stage_, 2);
     takeover->rejoin();
-    RecoverSavedRecords(stage_, known);
+    RecoverSavedRecords(stage_, known, copied.waiting);
   }
 
   // Long enough for the longest delay, for reserve.time, and for log files to expire.
