@@ -69,6 +69,9 @@ int64_t CatchUpAllConsumers(Stage& stage) {
     }
   }
   if (has_lite_backlog) stage.judge.Run(PurgeOf(Stage::kLiteParent));
+  // The tables keep the log from their last record on, until they are saved again (RETAIN-12).
+  const QueueName parent{Stage::kLiteParent, 0};
+  stage.judge.Run(ResetOf({Stage::kPullGroups.back(), parent}, state.QueueOf(parent).max()));
   for (const Reference& any : stage.judge.candidates()) {
     for (const Transaction& transaction : any.transactions | std::views::values) {
       if (transaction.may_check.until == INT64_MAX) return 0;
