@@ -7,6 +7,7 @@
 
 #include "rigs/broker/deployment.h"
 #include "rigs/broker/stage.h"
+#include "wire/send_headers.h"
 
 namespace rmq::simtest::rigs {
 namespace {
@@ -216,6 +217,15 @@ class Steps {
     // ACCESS-9: that ends held polls, at a moment that the reference does not know.
     if (std::ranges::contains(drawn, &DrawUserChange)) {
       std::erase_if(burst, [](const Command& one) { return one.poll_time > 0; });
+    }
+    // A pop reads one lite topic after the other, so it may find only the second of two sends.
+    const auto is_send = [](const Command& one) {
+      return wire::IsSend(one.request.request_code());
+    };
+    if (std::ranges::count_if(burst, is_send) > 1) {
+      std::erase_if(burst, [](const Command& one) {
+        return one.request.request_code() == wire::RequestCode::kPopLiteMessage;
+      });
     }
     return burst;
   }

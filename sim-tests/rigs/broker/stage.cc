@@ -23,7 +23,11 @@ constexpr int kWholeQueue = 1000;
 
 // Reads the queue from its first message to its last, and learns in which order due messages came.
 Command AuditOf(Stage& stage, const QueueName& name) {
-  const int64_t min = stage.reference().QueueOf(name).min;
+  int64_t min = stage.reference().QueueOf(name).min;
+  // BROKER-53 sends a reader back that begins after the minimum, as it may after an unknown purge.
+  for (const Reference& state : stage.judge.candidates()) {
+    if (stage.rewound.contains(name.topic)) min = std::min(min, state.QueueOf(name).min);
+  }
   Command command = PullOf(stage, Stage::kAuditGroup, name, min, kWholeQueue);
   command.invariant = "I1";
   const auto hint = std::make_shared<std::vector<std::pair<std::string, int>>>();
@@ -176,6 +180,11 @@ void Stage::Audit() {
       if (std::ranges::contains(kPullGroups, name.first)) cursors.insert(name);
     }
   }
+  // META-4: the topic of a first dead letter is stored with it, and is applied a moment later.
+  const auto is_new = [&](const QueueName& name) {
+    return name.topic.starts_with("%DLQ%") && !places.contains(name);
+  };
+  if (std::ranges::any_of(names, is_new)) history.Sleep(milliseconds(20));
   // The lite topics come after their parent, whose due messages enter them too.
   for (const QueueName& name : names | std::views::reverse) judge.Run(AuditOf(*this, name));
   for (const CursorName& name : cursors) judge.Run(QueryOffsetOf(name));
