@@ -161,6 +161,13 @@ Command AckOf(const Stage::Handle& handle) {
 
 // Mostly one of the latest.
 Stage::Handle DrawHandle(Stage& stage) {
+  // POP-23: after a late ack, the response to a change depends on which master has got the ack.
+  for (const Delivery& acked : stage.acked) {
+    std::erase_if(stage.handles, [&](const Stage::Handle& other) {
+      return other.delivery.cursor == acked.cursor && other.delivery.offset == acked.offset &&
+             other.delivery.pop_time > acked.pop_time;
+    });
+  }
   const int64_t count = std::ssize(stage.handles);
   const int64_t choice = stage.history.OneIn("command: old handle", 3) ? count : 4;
   return stage.handles[count - 1 - stage.history.Draw("command: which", std::min(choice, count))];
@@ -222,12 +229,7 @@ std::optional<Command> DrawLiteSubscription(Stage& stage) {
 std::optional<Command> DrawAck(Stage& stage) {
   if (stage.handles.empty()) return std::nullopt;
   const Stage::Handle handle = DrawHandle(stage);
-  // POP-23: after a late ack, the response to a change depends on which master has got the ack.
-  std::erase_if(stage.handles, [&](const Stage::Handle& other) {
-    return other.delivery.cursor == handle.delivery.cursor &&
-           other.delivery.offset == handle.delivery.offset &&
-           other.delivery.pop_time > handle.delivery.pop_time;
-  });
+  stage.acked.push_back(handle.delivery);
   const wire::AckMessageRequestHeader header = HeaderOf(handle);
   return stage.From(AckOf(handle), NeedsToPop(header.consumer_group, header.topic));
 }

@@ -104,6 +104,7 @@ struct Stage {
   std::set<std::string> unanswered_halves;  // ids
   std::vector<Timer> timers;
   std::vector<Handle> handles;
+  std::vector<Delivery> acked;
   std::vector<Moved> moved;
   std::map<QueueName, std::map<int64_t, Place>> places;  // by offset
   // The topics whose readers are sent back after a deletion or a loss (BROKER-52), which the
