@@ -48,8 +48,11 @@ Command AuditOf(Stage& stage, const QueueName& name) {
     }
     return facts;
   };
-  command.predict = [name, hint, predict = command.predict](Reference& state) {
-    state.Deliver(name, *hint);
+  command.predict = [name, min, hint, predict = command.predict](Reference& state) {
+    // After an unknown purge, the queue of this candidate may begin before the pull.
+    auto whole = *hint;
+    whole.insert(whole.begin(), std::max<int64_t>(min - state.QueueOf(name).min, 0), {});
+    state.Deliver(name, whole);
     return predict(state);
   };
   return command;
