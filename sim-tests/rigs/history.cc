@@ -3,19 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hash.h"
 #include "harness/occasions.h"
 
 namespace rmq::simtest::rigs {
 
 History::History(Context& ctx, sim::Simulation& sim, Tally& tally, OnViolation on_violation)
-    : ctx_(ctx), sim_(sim), tally_(tally), on_violation_(std::move(on_violation)) {
-  buggifier = this;
-}
-
-History::~History() {
-  buggifier = nullptr;
-}
+    : ctx_(ctx),
+      sim_(sim),
+      tally_(tally),
+      on_violation_(std::move(on_violation)),
+      sites_(sim.draws()) {}
 
 Ms History::now() const {
   return sim_.runtime().clock().WallNow().ms;
@@ -58,17 +55,6 @@ void History::NoteFault(const std::string& kind) {
 void History::Violate(std::string_view invariant, std::string text) {
   if (std::exchange(is_violated_, true)) return;
   on_violation_(invariant, std::move(text));
-}
-
-bool History::Fires(std::string_view site, Effect effect) {
-  if (effect == Effect::kFailure && !allows_failures_) return false;
-  const auto [enabled, is_new] = is_enabled_.try_emplace(site);
-  if (is_new) enabled->second = sim_.draws().Chance("buggify: enabled", StableHash(site), 1, 4);
-  return enabled->second && sim_.draws().Chance("buggify: fires", StableHash(site), 1, 4);
-}
-
-nanoseconds History::DrawPause(std::string_view site) {
-  return microseconds(sim_.draws().Between("buggify: pause", StableHash(site), 1, 3000));
 }
 
 }  // namespace rmq::simtest::rigs

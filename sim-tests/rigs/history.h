@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/buggify.h"
+#include "harness/seeded_buggifier.h"
 #include "sim/simulation.h"
 
 namespace rmq::simtest::rigs {
@@ -27,13 +27,12 @@ struct Tally {
   std::map<std::string, int> faults;  // by kind
 };
 
-class History final : private Buggifier {
+class History {
  public:
   // Gets the id of the broken invariant, and what was seen.
   using OnViolation = std::function<void(std::string_view invariant, std::string text)>;
 
   History(Context& ctx, sim::Simulation& sim, Tally& tally, OnViolation on_violation);
-  ~History();
   History(const History&) = delete;
   History& operator=(const History&) = delete;
 
@@ -71,20 +70,16 @@ class History final : private Buggifier {
   [[nodiscard]] bool is_violated() const { return is_violated_; }
 
   // Whether the sites of RMQ_BUGGIFY_FAILURE fire.
-  void AllowFailures(bool allows) { allows_failures_ = allows; }
+  void AllowFailures(bool allows) { sites_.AllowFailures(allows); }
 
  private:
-  bool Fires(std::string_view site, Effect effect) override;
-  nanoseconds DrawPause(std::string_view site) override;
-
   Context& ctx_;
   sim::Simulation& sim_;
   Tally& tally_;
   const OnViolation on_violation_;
   uint64_t command_ = 0;
   bool is_violated_ = false;
-  bool allows_failures_ = false;
-  std::map<std::string_view, bool> is_enabled_;  // by the name of a site
+  SeededBuggifier sites_;
 };
 
 using Rig = void (*)(History&);
