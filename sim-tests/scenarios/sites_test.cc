@@ -87,6 +87,30 @@ SIM_TEST(DLedgerSites, ASwitchNeedsOnlyAMajorityOfTheOldHome) {
   EXPECT_EQ(s.Read(s.MasterAt("west")), sent);
 }
 
+// DLEDGER-21.
+SIM_TEST(DLedgerSites, AMemberThatIsRestoredAsTheOnlyVoterDoesNotElectItself) {
+  TwoSites s(ctx, sim, GroupOptions{.mode = GroupMode::kDLedger, .size = 4, .far_size = 1});
+  s.Begin();
+  ASSERT_THAT(s.Mqadmin("switchSite -c sim -z west"), StartsWith("exit 0: "));
+  s.AwaitComplete();
+  sim::Machine& far = s.group().machine(3);
+  const sim::DiskImage backup = far.disk().Image();
+  ASSERT_THAT(s.Mqadmin("switchSite -c sim -z east"), StartsWith("exit 0: "));
+  const std::vector<std::string> sent = s.SendMany(s.AwaitComplete(), "m", 3);
+
+  // The leader's announcement would tell it the truth before it campaigns.
+  const sim::Simulation::Machines leader = {&s.group().machine(s.AwaitMaster())};
+  sim.Partition(leader, {&far});
+  s.group().Kill(3);
+  sim.PowerCut(far);
+  far.disk().Restore(backup);
+  s.group().Start(3);
+  s.SleepFor(seconds(15));
+  EXPECT_FALSE(s.group().Status(ctx, s.client(), 3).value().master);
+  s.Join();
+  EXPECT_EQ(s.Read(s.MasterAt("east")), sent);
+}
+
 // SITE-22. The successor has not yet heard its controllers for a second (CONTROLLER-11).
 SIM_TEST(ControllerSites, ASwitchToMembersThatHaveJustStartedSucceedsAtOnce) {
   TwoSites s(ctx, sim, GroupMode::kController);

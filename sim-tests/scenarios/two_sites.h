@@ -16,7 +16,9 @@ namespace rmq::simtest {
 class TwoSites : public ReplicaScenario {
  public:
   TwoSites(Context& ctx, sim::Simulation& sim, GroupMode mode, KeyValues keys = {})
-      : ReplicaScenario(ctx, sim, OptionsOf(mode, std::move(keys))), test_ctx_(ctx), sim_(sim) {
+      : TwoSites(ctx, sim, OptionsOf(mode, std::move(keys))) {}
+  TwoSites(Context& ctx, sim::Simulation& sim, GroupOptions options)
+      : ReplicaScenario(ctx, sim, std::move(options)), test_ctx_(ctx), sim_(sim) {
     ChangeLink({.latency = milliseconds(25)});
   }
 

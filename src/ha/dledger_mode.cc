@@ -175,6 +175,10 @@ Result<void> DLedgerMode::Campaign(Context& ctx, bool is_transfer) {
   RMQ_TRY(CheckGeneration());
   const raft::Configuration configuration =
       membership_.WithCallableAddresses(membership_.configuration());
+  if (configuration.Voters() == raft::Ids{node().identity.member}) {
+    RMQ_TRY(CheckIsStillOnlyVoter(ctx, configuration));
+    if (election().role_scope().cancelled()) return {};
+  }
   election().Change(
       [&](raft::Election& own) { own.Campaign(election().OwnLogEnd(), configuration); });
   RMQ_TRY(RunRounds(ctx, configuration, is_transfer));
@@ -184,6 +188,39 @@ Result<void> DLedgerMode::Campaign(Context& ctx, bool is_transfer) {
     election().Change([](raft::Election& own) { own.OnCaughtUp(); });
   }
   return {};
+}
+
+// DLEDGER-21. The only voter needs no vote, so no election shows that its store has gone back.
+Result<void> DLedgerMode::CheckIsStillOnlyVoter(Context& ctx,
+                                                const raft::Configuration& configuration) {
+  const std::string& self = node().identity.member;
+  const raft::LogEnd own = election().OwnLogEnd();
+  std::string witness;
+  Context stoppable = ctx.WithCancellation(election().role_scope());
+  runtime::TaskGroup group(stoppable);
+  for (const raft::Peer& peer : configuration.peers) {
+    if (peer.id == self || peer.address.empty()) continue;
+    group.Spawn("dledger voters", [&, peer](Context& asking) {
+      Request request = node().MakeRequest(RequestType::kDescribe);
+      request.recipient = peer.id;
+      const Result<Reply> reply = node().CallOnce(asking, peer.address, request, kLeaderLease);
+      if (!reply.has_value() || reply->log.epochs.empty()) return;
+      const Epoch& last = reply->log.epochs.back();
+      const raft::Configuration* later = LastConfiguration(reply->log.epochs);
+      if (later != nullptr && later->Voters() != raft::Ids{self} &&
+          !node().IsForeign(GroupIdOf(reply->log.epochs)) &&
+          std::pair(last.term, last.number) > std::pair(own.term, own.epoch)) {
+        witness = peer.id;
+      }
+    });
+  }
+  group.Wait();
+  if (witness.empty()) return {};
+  RMQ_REACHED("ha: a restored member learns that it is no longer the only voter");
+  return Fail(
+      ErrorCode::kUnavailable,
+      fmt::format("{} knows of other voters than this member's log does; waiting for a leader",
+                  witness));
 }
 
 std::string DLedgerMode::WhyNoLeader() const {

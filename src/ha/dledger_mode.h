@@ -57,6 +57,7 @@ class DLedgerMode final : public ElectedMode {
   Result<void> RunRounds(Context& ctx, const raft::Configuration& configuration, bool is_transfer);
   void RequestVotes(Context& ctx, const raft::Configuration& configuration,
                     const raft::VoteRequest& vote_request, bool is_transfer);
+  Result<void> CheckIsStillOnlyVoter(Context& ctx, const raft::Configuration& configuration);
   std::string WhyNoLeader() const;
   Result<raft::LogEnd> LogForVote(const Request& request) const override;
 
