@@ -133,7 +133,12 @@ std::optional<int> Runbook::Settle(Context& ctx) {
       return node(status.masters.front());
     }
     RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the operator sees:{}", status.text);
-    if (size() > 1) Intervene(ctx, status, attempt);
+    if (size() > 1) {
+      Intervene(ctx, status, attempt);
+    } else if (cluster_.RefusalOf(node(0)).contains("storectl reset-replica")) {
+      RMQ_REACHED("swarm: the operator resets a single store that has led another replica group");
+      ResetReplicaOn(machine(0));
+    }
   }
   cluster_.oracle().Report("I15", fmt::format("the manual's steps do not repair {}:{}",
                                               Cluster::BrokerName(broker_), status.text));
