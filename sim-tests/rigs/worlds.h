@@ -15,12 +15,13 @@ inline constexpr uint64_t kSeedsOfAWorld = 1'000'000'000'000'000;
 struct NamedWorld {
   std::string_view name;
   uint64_t first_seed;
-  // A hunt of all worlds runs this many of its seeds for each seed of the swarm.
+  // A hunt of all worlds runs this many of its seeds for each seed of the swarm. The sum is odd,
+  // so two jobs take the swarm's seeds in turn.
   uint64_t share;
 };
 inline constexpr auto kWorlds = std::to_array<NamedWorld>({{"broker", kSeedsOfAWorld, 30},
                                                            {"replicas", 2 * kSeedsOfAWorld, 6},
-                                                           {"proxy", 3 * kSeedsOfAWorld, 10},
+                                                           {"proxy", 3 * kSeedsOfAWorld, 11},
                                                            {"tours", 4 * kSeedsOfAWorld, 1},
                                                            {"swarm", 0, 1}});
 
