@@ -43,9 +43,10 @@ constexpr Weighted kCommands[] = {{DrawSend, 10},
                                   {DrawAdoption, 4, /*goes_alone=*/true}};
 
 // A pop takes one step for each due message, and a change between two steps may come too late for
-// one message and hold up the next.
-bool Clash(DrawCommand pop, DrawCommand change) {
-  return (pop == DrawPop || pop == DrawLitePop) && change == DrawChangeOfLease;
+// one message and hold up the next. A change is refused at once after an ack that a fault may undo.
+bool Clash(DrawCommand other, DrawCommand change, bool is_cut_off) {
+  return change == DrawChangeOfLease &&
+         (other == DrawPop || other == DrawLitePop || (other == DrawAck && is_cut_off));
 }
 
 Setup DrawSetup(History& history) {
@@ -205,9 +206,11 @@ class Steps {
       if (!history_.BeginCommand()) continue;
       const Weighted kind = history_.PickOf("command: kind", kinds_);
       const auto clashes = [&](DrawCommand other) {
-        return Clash(kind.draw, other) || Clash(other, kind.draw);
+        return Clash(kind.draw, other, is_cut_off) || Clash(other, kind.draw, is_cut_off);
       };
       if ((kind.goes_alone && !burst.empty()) || std::ranges::any_of(drawn, clashes)) continue;
+      // An audit learns of due messages only from a pull that begins at the queue's minimum.
+      if (is_cut_off && kind.draw == DrawPurge && !stage_.reference().waiting.empty()) continue;
       std::optional<Command> command = kind.draw(stage_);
       if (!command.has_value() || (is_cut_off && !command->may_be_cut_off)) continue;
       burst.push_back(*std::move(command));

@@ -108,7 +108,9 @@ void MoveMessagesAway(Stage& stage) {
     std::erase_if(stage.timers, [&](const Stage::Timer& timer) { return timer.id == id; });
     std::erase_if(stage.repeatable_sends,
                   [&](const Send& send) { return send.contents.front()->id == id; });
-    if (listing.count(NameOf(one)) == 1) {
+    // SCALE-21: two dead letters of one message have one copy.
+    const bool is_twin = one.due == Span() && !stage.moved_dead_letters.insert(NameOf(one)).second;
+    if (listing.count(NameOf(one)) == 1 && !is_twin) {
       stage.moved.push_back({one, wire::ToJson(wire::MovableMessages{
                                       .messages = {listing.find(NameOf(one))->second}})});
     }

@@ -117,8 +117,10 @@ std::optional<Command> DrawPull(Stage& stage) {
   if (!cursor.has_value()) return std::nullopt;
   const auto& [group, from] = *cursor;
   const int count = history.Pick("command: count", {32, 1, 2});
-  const int64_t offset = DrawOffset(stage, from);
+  int64_t offset = DrawOffset(stage, from);
   const int kind = history.Draw("command: kind of pull", 3);
+  // A pull commits before it reads, so no send of the burst may make its offset valid in between.
+  if (kind == 1 && offset > stage.reference().QueueOf(from).max()) offset += 100;
   if (kind == 2) {
     const int64_t end = stage.reference().QueueOf(from).max();
     return stage.From(PullOf(stage, group, from, end, count, std::nullopt, kPollTime), {});

@@ -106,6 +106,7 @@ struct Stage {
   std::vector<Handle> handles;
   std::vector<Delivery> acked;
   std::vector<Moved> moved;
+  std::set<std::string> moved_dead_letters;              // by topic and id
   std::map<QueueName, std::map<int64_t, Place>> places;  // by offset
   // The topics whose readers are sent back after a deletion or a loss (BROKER-52), which the
   // reference leaves out.

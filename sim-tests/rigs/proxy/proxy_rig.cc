@@ -198,10 +198,14 @@ class ProxyRig {
 
   // To one of the open requests. False: it has not succeeded.
   bool Respond(bool may_fail) {
+    const int kind = may_fail ? history_.Draw("command: response", 10) : 0;
+    if (kind == 9) {  // The requests that are on their way are lost with the connection, too.
+      history_.Sleep(milliseconds(50));
+      for (ScriptedBrokers::Request& request : brokers_.TakeRequests()) Admit(std::move(request));
+    }
     const auto at = open_.begin() + history_.Draw("command: which request", std::ssize(open_));
     const Open open = *at;
     open_.erase(at);
-    const int kind = may_fail ? history_.Draw("command: response", 10) : 0;
     const wire::RemotingCommand& request = open.request.command;
     wire::RemotingCommand response = wire::MakeResponse(request, ResponseCode::kSuccess);
     for (Entry* entry : open.entries) entry->is_in_flight = false;
