@@ -360,8 +360,10 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
   while (!enough && result.next_begin < result.max && !collector.HasAsManyAsAsked() &&
          !collector.ExaminedEnough(result.next_begin)) {
     units.clear();
-    const auto wanted = static_cast<size_t>(std::clamp<int64_t>(
-        int64_t{request.max_count} - result.message_count, 1, static_cast<int64_t>(kUnitsPerGet)));
+    // The queue may grow during the read, which ends at the maximum that the result shows.
+    const int64_t left = std::min<int64_t>(result.max - result.next_begin, kUnitsPerGet);
+    const auto wanted = static_cast<size_t>(
+        std::clamp<int64_t>(int64_t{request.max_count} - result.message_count, 1, left));
     units.reserve(wanted);
     cursor.cut_count = state_.hot.resets();
     const uint64_t repair_count = state_.repair_count;

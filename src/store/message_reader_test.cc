@@ -219,5 +219,28 @@ SIM_TEST(MessageReader, VerifiesAndFiltersALargeBlockOnAnotherThread) {
   store->Close(ctx).value();
 }
 
+class RejectsEachRecord final : public MessageFilter {
+ public:
+  [[nodiscard]] bool MatchesTagsCode(int64_t /*code*/) const override { return true; }
+  [[nodiscard]] bool looks_at_properties() const override { return true; }
+  [[nodiscard]] bool MatchesProperties(std::string_view /*properties*/) const override {
+    return false;
+  }
+};
+
+// BROKER-12. The read takes two queue entries at a time, and the queue grows meanwhile.
+SIM_TEST(MessageReader, ReadsNoFurtherThanTheMaximumThatItShows) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  for (int i = 0; i < 61; ++i) store->Put(ctx, TestMessage("t", 0, std::string(3000, 'x'))).value();
+  Reopen(ctx, sim, store);
+  store->PutAsync(TestMessage("t", 0, "new"), [](const Result<PutResult>&) {});
+  const RejectsEachRecord filter;
+  const GetResult got = store->Get(ctx, {.topic = "t", .max_count = 2, .filter = &filter}).value();
+  ASSERT_EQ(store->MaxOffset("t", 0), QueueOffset{62});
+  EXPECT_EQ(got.max, QueueOffset{61});
+  EXPECT_EQ(got.next_begin, got.max);
+  store->Close(ctx).value();
+}
+
 }  // namespace
 }  // namespace rmq::store
