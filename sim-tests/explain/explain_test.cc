@@ -37,6 +37,33 @@ TEST(Timeline, AFaultLastsAsLongAsItsLineSays) {
   EXPECT_EQ(timeline.events().at(0).until, Tick{} + milliseconds(250));
 }
 
+void Log(Timeline& timeline, std::string_view area, std::string_view line, int times = 1) {
+  for (int i = 0; i < times; ++i) {
+    timeline.Write(Tick{}, "test/test", runtime::LogLevel::kInfo, area, line);
+  }
+}
+
+// `rmq-sim fork` looks there whether its fault has happened.
+TEST(Timeline, ALongRunKeepsItsFaults) {
+  Timeline timeline;
+  Log(timeline, "swarm", "fault: kill broker, broker-a, 0.250 s");
+  Log(timeline, "store", "later", Timeline::kMostEvents);
+  EXPECT_EQ(timeline.events().front().text, "later");
+  ASSERT_EQ(timeline.faults().size(), 1U);
+  EXPECT_THAT(timeline.faults().front().text, testing::HasSubstr("kill broker"));
+}
+
+TEST(Timeline, ALongRunKeepsWhatLedToItsFirstViolation) {
+  Timeline timeline;
+  Log(timeline, "store", "the cause");
+  Log(timeline, "oracle", "I1: lost");
+  Log(timeline, "store", "later", Timeline::kMostEvents);
+  Log(timeline, "store", "last");
+  EXPECT_EQ(timeline.events().size(), Timeline::kMostEvents);
+  EXPECT_EQ(timeline.events().front().text, "the cause");
+  EXPECT_EQ(timeline.LastInWords(), "test/test last");
+}
+
 TEST(FrameTracker, FindsFramesHoweverTheirBytesCome) {
   FrameTracker tracker;
   const std::string bytes = RequestFor("orders", 1) + RequestFor("bills", 2, "p0/1#17 ...");

@@ -9,7 +9,7 @@
 namespace rmq::simtest {
 namespace {
 
-constexpr size_t kMostEvents = 300'000;
+constexpr uint64_t kNotKept = UINT64_MAX;
 // One lost disk breaks an invariant for each of its messages.
 constexpr int kMostFindingsOfChecker = 5;
 
@@ -53,6 +53,10 @@ std::string Timeline::LastInWords() const {
 }
 
 uint64_t Timeline::Add(Event event) {
+  if (events_.size() == kMostEvents && !findings_.empty()) {
+    events_.back() = std::move(event);
+    return kNotKept;
+  }
   events_.push_back(std::move(event));
   if (events_.size() > kMostEvents) {
     events_.pop_front();
@@ -62,7 +66,7 @@ uint64_t Timeline::Add(Event event) {
 }
 
 Timeline::Event* Timeline::Find(uint64_t number) {
-  return number < forgotten_ ? nullptr : &events_[number - forgotten_];
+  return number < forgotten_ || number == kNotKept ? nullptr : &events_[number - forgotten_];
 }
 
 void Timeline::Write(Tick at, std::string_view process, runtime::LogLevel level,
@@ -83,6 +87,7 @@ void Timeline::Write(Tick at, std::string_view process, runtime::LogLevel level,
     const auto duration = DurationIn(line);
     if (duration.has_value()) event.until = at + *duration;
   }
+  if (event.kind == Kind::kFault || area == "storm") faults_.push_back(event);
   Add(std::move(event));
 }
 

@@ -21,6 +21,7 @@ namespace rmq::simtest {
 class Timeline final : public sim::LogSink, public sim::TraceSink {
  public:
   static constexpr int kNobody = -1;
+  static constexpr size_t kMostEvents = 300'000;
 
   enum class Kind { kLog, kFile, kFrame, kFault, kClient };
   struct Event {
@@ -58,8 +59,11 @@ class Timeline final : public sim::LogSink, public sim::TraceSink {
   explicit Timeline(MessageNaming naming) : frames_(naming) {}
 
   const std::vector<Lane>& lanes() const { return lanes_; }
-  // By their begin. Of a long run the last ones.
+  // By their begin. A long run keeps its last ones. If it fails, it keeps those that lead up to its
+  // first finding, as many later ones as there is room for, and the very last one.
   const std::deque<Event>& events() const { return events_; }
+  // All faults and the begin of the storm, however long the run is.
+  const std::vector<Event>& faults() const { return faults_; }
   // The first few of each checker.
   const std::vector<Finding>& findings() const { return findings_; }
   // "broker-a/broker /store/abort: open", or "the start".
@@ -89,6 +93,7 @@ class Timeline final : public sim::LogSink, public sim::TraceSink {
   std::vector<Lane> lanes_;
   std::deque<Event> events_;
   uint64_t forgotten_ = 0;  // before the first of events_
+  std::vector<Event> faults_;
   std::vector<Finding> findings_;
   std::map<std::string, int> counts_of_checkers_;
   FrameTracker frames_;

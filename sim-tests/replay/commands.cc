@@ -230,7 +230,7 @@ std::vector<Odds> OddsOf(const Shown& shown, int runs) {
 std::string WhyNotForked(const Timeline& timeline, const RecordingOptions& options) {
   constexpr milliseconds kSoon{50};
   std::string storm = "the run has no storm";
-  for (const Timeline::Event& event : timeline.events()) {
+  for (const Timeline::Event& event : timeline.faults()) {
     if (event.area == "storm") {
       storm = fmt::format("at {:.3f} s {}", static_cast<double>(event.at.ns) / 1e9, event.text);
     }
