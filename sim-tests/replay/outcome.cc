@@ -92,7 +92,7 @@ std::string DescribeOutcome(const SwarmReport& report, std::string_view remark) 
                       report.run.hash.ToString(), report.run.steps,
                       static_cast<double>(report.run.time.ns) / 1e9);
   text += fmt::format(
-      "messages: {} sent, {} acknowledged, {} delivered, {} removed, {} lost ({} excused)\n",
+      "messages: {} sent, {} acknowledged, {} delivered\n  {} removed, {} lost ({} excused)\n",
       report.sent, report.acked, report.delivered, report.removed, report.lost,
       report.lost_within_promise);
   return text + DescribeFaults(report);

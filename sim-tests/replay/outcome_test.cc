@@ -34,7 +34,8 @@ TEST(Outcome, OfAPassingRunHasItsCountsAndItsFaultsOnShortLines) {
                            .removed = 3};
   EXPECT_EQ(DescribeOutcome(report), R"(passed
 seed 7 hash 00000000000000000000000000000000 events 0 time 0.0 s
-messages: 9 sent, 8 acknowledged, 6 delivered, 3 removed, 2 lost (2 excused)
+messages: 9 sent, 8 acknowledged, 6 delivered
+  3 removed, 2 lost (2 excused)
 faults: 7
   kill broker x3, one-way loss between members x2, a planned handover,
   isolate leaders in turn
