@@ -137,6 +137,8 @@ class CarelessOperator {
       if (!cluster_.HadMistake(broker)) continue;
       workload_.KillClients();
       const Result<void> done = WithRetries(ctx_, [&]() -> Result<void> {
+        // A master may have handed over to the preferred leader. Settle reports its own failure.
+        if (!runbooks_.at(broker).Settle(ctx_).has_value()) return {};
         RMQ_TRY(workload_.SetUp(ctx_, client_, broker));
         for (const GroupPlan& group : workload_.plan().groups) {
           for (const std::string& topic : group.topics) {
