@@ -128,6 +128,48 @@ SIM_TEST(ControllerSites, ASwitchToMembersThatHaveJustStartedSucceedsAtOnce) {
   EXPECT_LT(s.now() - ordered, seconds(3));
 }
 
+// SITE-22. A successor that gave up at once would leave the replica group without a master for 8 s.
+SIM_TEST(ControllerSites, ASuccessorWaitsForControllersThatItHearsLate) {
+  TwoSites s(ctx, sim, GroupMode::kController);
+  const int master = s.Begin();
+  for (int member = 0; member < s.group().size(); ++member) {
+    if (s.SiteOf(member) != "west") continue;
+    sim.Partition({&s.group().machine(member)}, s.group().ControllersAt("west").machines());
+  }
+  s.SleepFor(seconds(3));
+  const auto order =
+      client::RequestWithJson(wire::RequestCode::kSwitchSite, wire::SiteOrder{"west"});
+  ASSERT_EQ(s.Ask(master, order).response_code(), ResponseCode::kSuccess);
+  const Tick ordered = s.now();
+  s.SleepFor(seconds(2));
+  s.Join();
+  s.MasterAt("west");
+  EXPECT_LT(s.now() - ordered, seconds(7));
+}
+
+// DLEDGER-17. Announcements from the time of the partition arrive after the order to campaign.
+SIM_TEST_SEEDS(ControllerSites, ALateAnnouncementDoesNotEndASwitch, 24) {
+  TwoSites s(ctx, sim, GroupMode::kController);
+  const int master = s.Begin();
+  s.ChangeLink({.latency = milliseconds(1)});
+  s.Part();
+  for (int member = 0; member < s.group().size(); ++member) {
+    if (s.SiteOf(member) != "west") continue;
+    sim.Partition({&s.group().machine(member)}, s.group().ControllersAt("west").machines());
+  }
+  s.SleepFor(milliseconds(1000 + s.Draw(200)));
+  s.Join();
+  s.ChangeLink({.latency = milliseconds(1)});
+  s.SleepFor(milliseconds(s.Draw(700)));
+  const auto order =
+      client::RequestWithJson(wire::RequestCode::kSwitchSite, wire::SiteOrder{"west"});
+  while (s.Ask(master, order).response_code() != ResponseCode::kSuccess)
+    s.SleepFor(milliseconds(10));
+  const Tick ordered = s.now();
+  s.MasterAt("west");
+  EXPECT_LT(s.now() - ordered, seconds(7));
+}
+
 // SITE-21. The master is killed at another moment of the switch for each seed.
 SITES_TEST(AnInterruptedSwitchIsFinishedByRepeatingIt, 12) {
   const int master = s.Begin();

@@ -20,6 +20,8 @@ using Round = raft::WitnessCampaign::Round;
 
 // CONTROLLER-11: by then the controllers have heard each member that runs.
 constexpr seconds kTimeToBeHeard{1};
+// SITE-22. With the last wait and the campaign, it is less than the 8 s of a transfer.
+constexpr seconds kSuccessorWaits{5};
 // CONTROLLER-13: a member that can lead without a loss has done so by then.
 constexpr seconds kTimeBeforeUncleanElection{5};
 // CONTROLLER-14: a member with a better log has won by then, if it can.
@@ -191,9 +193,11 @@ Result<void> ControllerMode::Campaign(Context& ctx, bool is_transfer) {
   const auto moves_home = [&] {
     return is_transfer && LastHome(node()).first_term > election()->term();
   };
-  // The learner gets only this campaign, which it would give up before that time.
-  const nanoseconds wait = kTimeToBeHeard - controllers_.AllHaveAnsweredFor(ctx.Now());
-  if (moves_home() && wait > nanoseconds(0)) {
+  // The learner gets only this campaign, which it would give up if its controllers had not yet
+  // responded for long enough.
+  for (const Tick end = ctx.Now() + kSuccessorWaits; moves_home() && ctx.Now() < end;) {
+    const nanoseconds wait = kTimeToBeHeard - controllers_.AllHaveAnsweredFor(ctx.Now());
+    if (wait <= nanoseconds(0)) break;
     Context stoppable = ctx.WithCancellation(election().role_scope());
     if (!stoppable.SleepFor(wait).has_value()) return {};
   }

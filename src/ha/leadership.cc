@@ -188,18 +188,25 @@ Result<void> Leadership::TransferLeadership(Context& ctx) {
   node_.replicas.Close();
   Context timed =
       ctx.WithTimeout(rules_.IsLeavingSite() ? kTransferTimeoutBetweenSites : kTransferTimeout);
-  for (;;) {
+  // An announcement that was under way ends the successor's campaign. It then follows on a new
+  // connection, and is told again.
+  std::optional<uint64_t> told_on_link;
+  while (node_.leads) {
     const auto replica = node_.replicas.all().find(successor_);
-    if (replica == node_.replicas.all().end()) return Fail(ErrorCode::kUnavailable, "it has left");
-    if (replica->second.end >= node_.log.offered()) break;
-    RMQ_TRY(timed.SleepFor(kPollInterval));
+    const bool follows = replica != node_.replicas.all().end();
+    if (!follows && !told_on_link.has_value()) return Fail(ErrorCode::kUnavailable, "it has left");
+    if (!follows || replica->second.link == told_on_link ||
+        replica->second.end < node_.log.offered()) {
+      RMQ_TRY(timed.SleepFor(kPollInterval));
+      continue;
+    }
+    told_on_link = replica->second.link;
+    RMQ_REACHED("ha: a leader tells its successor to campaign");
+    Request request = MakeAnnouncement(successor_);
+    request.transfer = true;
+    RMQ_TRY(const Reply reply, node_.CallOnce(timed, successor->address, request, kLeaderLease));
+    election_.OnTerm(reply.term);
   }
-  RMQ_REACHED("ha: a leader tells its successor to campaign");
-  Request request = MakeAnnouncement(successor_);
-  request.transfer = true;
-  RMQ_TRY(const Reply reply, node_.CallOnce(timed, successor->address, request, kLeaderLease));
-  election_.OnTerm(reply.term);
-  while (node_.leads) RMQ_TRY(timed.SleepFor(kPollInterval));
   return {};
 }
 
