@@ -287,6 +287,8 @@ class Steps {
     const microseconds delay(history_.Draw("command: delay of the fault", 1500));
 
     if (moment == 0 && !fault.lies_in_wait) stage_.judge.Run(DrawBurst(/*is_cut_off=*/false));
+    // POP-8: an empty response does not wait until the lease of a dead letter has ended on disk.
+    if (std::exchange(stage_.may_have_new_dead_letters, false)) history_.Sleep(milliseconds(20));
     std::vector<Command> burst;
     if (meets_delivery) {
       history_.SleepUntil(delivery.value_or({}).from);

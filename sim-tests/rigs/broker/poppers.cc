@@ -45,6 +45,7 @@ std::optional<Pop> DrawPopOf(Stage& stage, const std::string& group, const std::
     pop.max_count = stage.history.Pick("command: count", {32, 1, 2, 5});
     return pop;
   }
+  stage.may_have_new_dead_letters = true;
   size_t backlog = 0;
   for (const QueueName& name : stage.reference().QueuesOf(topic)) {
     backlog += stage.reference().Backlog({group, name}).size();

@@ -105,6 +105,7 @@ struct Stage {
   std::vector<Timer> timers;
   std::vector<Handle> handles;
   std::vector<Delivery> acked;
+  bool may_have_new_dead_letters = false;  // A pop since the last fault may have made some.
   std::vector<Moved> moved;
   std::set<std::string> moved_dead_letters;              // by topic and id
   std::map<QueueName, std::map<int64_t, Place>> places;  // by offset
