@@ -37,6 +37,15 @@ std::string_view TopicOfSender(const wire::StoredMessage& message) {
       .value_or(message.topic);
 }
 
+// The timer stores a message again while it is due beyond its window. An original that is still in
+// this log is either cut too, or is in the source's log.
+bool IsRolledWithinLog(const wire::StoredMessage& record, CommitLogOffset log_begin) {
+  const CommitLogOffset original = record.prepared_transaction_offset;
+  return record.topic == wire::kTimerTopic && original != CommitLogOffset{} &&
+         original >= log_begin &&
+         wire::PropertiesView(record.properties).Find(wire::kPropertyTimerRollTimes).has_value();
+}
+
 // Returns whether the record is worth keeping. Offsets, leases and the marks of ended transactions
 // are not: without them, messages come a second time.
 bool CountRecord(const wire::StoredMessage& record, const SavedRecords::Cut& cut,
@@ -134,7 +143,7 @@ Result<std::optional<SavedRange>> SavedRecords::Save(Context& ctx, const Cut& cu
 Result<bool> SavedRecords::Describe(Context& ctx, const Cut& cut, SavedRange& range) {
   std::optional<WallTime> last_kept;
   const auto count = [&](const wire::StoredMessage& record, Slice /*bytes*/) {
-    if (!CountRecord(record, cut, range)) return;
+    if (IsRolledWithinLog(record, log_.begin()) || !CountRecord(record, cut, range)) return;
     last_kept = record.store_time;
     range.was_acknowledged = range.was_acknowledged || record.physical_offset.value < cut.committed;
   };

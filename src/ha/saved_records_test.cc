@@ -6,6 +6,8 @@
 #include "ha/twins.h"
 #include "sim/sim_test.h"
 #include "store/store_for_test.h"
+#include "wire/message_properties.h"
+#include "wire/name_rules.h"
 
 namespace rmq::ha {
 namespace {
@@ -29,6 +31,16 @@ class StoreToCut {
   void Restart() {
     saved_ = std::make_unique<SavedRecords>(sim_.runtime(), store_->log());
     saved_->Load(ctx_, "store").value();
+  }
+  // Adds what the timer stores when message `original` is due beyond its window.
+  void Roll(size_t original) {
+    store::MessageToStore copy = store::TestMessage(std::string(wire::kTimerTopic), 0, "rolled");
+    wire::Properties properties;
+    properties.Set(wire::kPropertyRealTopic, "t");
+    properties.Set(wire::kPropertyTimerRollTimes, "1");
+    copy.properties = properties.ToString();
+    copy.prepared_transaction_offset = CommitLogOffset{offsets_.at(original)};
+    offsets_.push_back(store_->Put(ctx_, std::move(copy)).value().offset.value);
   }
   // Both are numbers of messages.
   std::optional<SavedRange> Save(size_t from, size_t committed) {
@@ -67,6 +79,15 @@ SIM_TEST(SavedRecords, OutlastARestartAndAreNotSavedTwice) {
   EXPECT_THAT(store.Read(range.id), ElementsAre("body-b", "body-c"));
   EXPECT_FALSE(store.Save(/*from=*/2, /*committed=*/1).has_value());
   EXPECT_TRUE(store.Save(/*from=*/0, /*committed=*/1).value_or(SavedRange()).was_acknowledged);
+}
+
+// HA-120. The source has the original, or the range has it.
+SIM_TEST(SavedRecords, ARolledTimerIsNoFurtherMessage) {
+  StoreToCut store(ctx, sim);
+  store.Roll(/*original=*/2);
+  EXPECT_FALSE(store.Save(/*from=*/3, /*committed=*/3).has_value());
+  EXPECT_THAT(store.Save(/*from=*/2, /*committed=*/2).value_or(SavedRange()).message_counts,
+              ElementsAre(testing::Pair("t", 1)));
 }
 
 // Records are saved in steps. A step that began with the last one's record would save that twice.

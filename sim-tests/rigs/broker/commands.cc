@@ -344,7 +344,7 @@ class Steps {
     stage_.Settle(kLongestBurst);
     SendSome(stage_, 2);
     takeover->rejoin();
-    RecoverSavedRecords(stage_, known, copied.waiting);
+    RecoverSavedRecords(stage_, known);
   }
 
   // Long enough for the longest delay, for reserve.time, and for log files to expire.

@@ -320,19 +320,11 @@ void RecoverTopic(Stage& stage) {
 }
 
 // HA-120 to HA-122. Members whose logs end differently have an entry each, with the same messages.
-void RecoverSavedRecords(Stage& stage, const std::vector<wire::Recoverable>& known,
-                         const std::vector<Waiting>& waiting) {
+void RecoverSavedRecords(Stage& stage, const std::vector<wire::Recoverable>& known) {
   std::map<std::string, int64_t> counts;  // by topic
   for (const auto& [to, message] : stage.reference().cut_off) ++counts[to.topic];
-  for (wire::Recoverable& item : ListRecoverable(stage)) {
+  for (const wire::Recoverable& item : ListRecoverable(stage)) {
     if (std::ranges::contains(known, item.id, &wire::Recoverable::id)) continue;
-    // A timer beyond timerRollWindowSlot is stored again from time to time, and that copy counts.
-    for (const Waiting& one : waiting) {
-      const std::string& topic = one.to.topic;
-      const int64_t lost_count = counts.contains(topic) ? counts.at(topic) : 0;
-      if (one.level == 0 && item.message_counts[topic] > lost_count) --item.message_counts[topic];
-    }
-    std::erase_if(item.message_counts, [](const auto& count) { return count.second == 0; });
     if (item.message_counts != counts || (!counts.empty() && !item.was_acknowledged)) {
       return stage.history.Violate(
           "I1",

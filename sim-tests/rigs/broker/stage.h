@@ -151,9 +151,8 @@ void LookUpMessages(Stage& stage);
 void ResetOffsets(Stage& stage);
 void RecoverTopic(Stage& stage);
 std::vector<wire::Recoverable> ListRecoverable(Stage& stage);
-// Recovers each entry that is not among `known`. `waiting` is what waited at the takeover.
-void RecoverSavedRecords(Stage& stage, const std::vector<wire::Recoverable>& known,
-                         const std::vector<Waiting>& waiting);
+// Recovers each entry that is not among `known`.
+void RecoverSavedRecords(Stage& stage, const std::vector<wire::Recoverable>& known);
 void MoveMessagesAway(Stage& stage);
 void ReachStoredByteLimit(Stage& stage);
 void ReachSendRateLimit(Stage& stage);
