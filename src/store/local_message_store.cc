@@ -37,7 +37,8 @@ Result<std::unique_ptr<MessageStore>> MessageStore::Open(Context& ctx, runtime::
     return store;
   };
   Result<std::unique_ptr<MessageStore>> opened = open();
-  // STORE-71. The first attempt has made the disk agree with the page cache.
+  // The first attempt has made the disk agree with the page cache (STORE-71), or has waited until
+  // the disk could be read again (STORE-91).
   return opened.has_value() || opened.error().code() != ErrorCode::kWouldBlock ? std::move(opened)
                                                                                : open();
 }
@@ -123,7 +124,8 @@ Result<void> LocalMessageStore::OpenDirectory(Context& ctx) {
 // STORE-91: a bad sector below it would keep the store closed for ever.
 Result<void> LocalMessageStore::CheckCheckpointIsReadable(Context& ctx) {
   constexpr std::string_view kName = "checkpoint";
-  const Result<std::string> read = runtime::ReadWholeFile(ctx, *state_.directory, kName);
+  const Result<std::string> read = ReadBeforeGivingUp(
+      ctx, state_, [&] { return runtime::ReadWholeFile(ctx, *state_.directory, kName); });
   if (read.has_value() || read.error().code() != ErrorCode::kIoError) return {};
   RMQ_TRY(AcceptLossOfFile(state_, read.error()));
   return state_.directory->Remove(ctx, kName);

@@ -10,7 +10,9 @@
 #include <map>
 
 #include "base/ids.h"
+#include "base/result.h"
 #include "base/time.h"
+#include "runtime/context.h"
 
 namespace rmq::store {
 
@@ -18,6 +20,20 @@ namespace rmq::store {
 inline constexpr int64_t kDiskPage = 4096;
 // A page that has failed for so long is a bad sector (STORE-91).
 inline constexpr seconds kBadSectorAfter{10};
+
+// Repeats `read` while it fails with kIoError, for kBadSectorAfter, and returns its last result.
+// Fails at once when `ctx` ends.
+template <typename Read>
+auto RepeatUntilSectorIsBad(Context& ctx, const Read& read) -> decltype(read()) {
+  auto result = read();
+  const Tick bad_at = ctx.Now() + kBadSectorAfter;
+  while (!result.has_value() && result.error().code() == ErrorCode::kIoError &&
+         ctx.Now() < bad_at) {
+    RMQ_TRY(ctx.SleepFor(seconds(1)));
+    result = read();
+  }
+  return result;
+}
 
 class FailingPages {
  public:

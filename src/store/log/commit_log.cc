@@ -264,8 +264,7 @@ Result<void> CommitLog::Read(Context& ctx, CommitLogOffset at, std::span<std::by
   while (at < end) {
     const CommitLogOffset next = std::min(end, failing_.EndOfPage(at));
     const auto size = static_cast<size_t>(next - at);
-    Result<void> read = ReadAtOnce(ctx, at, into.first(size));
-    if (!read.has_value() && repeats_failed_reads_) read = ReadAtOnce(ctx, at, into.first(size));
+    Result<void> read = ReadInPage(ctx, at, into.first(size));
     if (!read.has_value()) {
       if (read.error().code() == ErrorCode::kIoError) failing_.NoteFailure(at, next, ctx.Now());
       return read;
@@ -273,6 +272,34 @@ Result<void> CommitLog::Read(Context& ctx, CommitLogOffset at, std::span<std::by
     failing_.Forget(at, next);
     at = next;
     into = into.subspan(size);
+  }
+  return {};
+}
+
+// STORE-91.
+Result<void> CommitLog::ReadInPage(Context& ctx, CommitLogOffset at, std::span<std::byte> into) {
+  const auto read_once = [&] { return ReadAtOnce(ctx, at, into); };
+  const CommitLogOffset page_end = failing_.EndOfPage(at);
+  if (!repeats_failed_reads_ || unconfirmed_bad_pages_.contains(page_end)) return read_once();
+  Result<void> read = RepeatUntilSectorIsBad(ctx, read_once);
+  if (!read.has_value() && read.error().code() == ErrorCode::kIoError) {
+    unconfirmed_bad_pages_.insert(page_end);
+  }
+  return read;
+}
+
+Result<void> CommitLog::ConfirmBadPages(Context& ctx) {
+  for (const CommitLogOffset page_end : std::exchange(unconfirmed_bad_pages_, {})) {
+    std::array<std::byte, 1> last_byte{};
+    const CommitLogOffset at = page_end + -1;
+    Result<void> read = ReadAtOnce(ctx, at, last_byte);
+    if (read.has_value()) {
+      return Fail(ErrorCode::kWouldBlock,
+                  fmt::format("{}: reads have failed for a while during the start, and succeed "
+                              "now; start again",
+                              Place(at)));
+    }
+    if (read.error().code() != ErrorCode::kIoError) return read;
   }
   return {};
 }

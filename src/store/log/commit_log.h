@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -82,8 +83,13 @@ class CommitLog {
   // Announces reads of these ranges (STORE-111). It leaves out files that are not open, bad pages,
   // and the part of a range that lies in the next file. REQUIRES: they are in ascending order.
   void Prefetch(std::span<const Range> ranges);
-  // From now on a page fails only if it fails twice in a row. For a start that gives such pages up.
-  void RepeatFailedReads() { repeats_failed_reads_ = true; }
+  // While this is on, Read fails for a page only after trying it for kBadSectorAfter. It is for a
+  // start that gives such pages up.
+  void RepeatFailedReads(bool repeats) { repeats_failed_reads_ = repeats; }
+  // Reads the pages again that have failed in that way since the last call. kWouldBlock: one of
+  // them can be read now, so the disk has failed as a whole, and nothing may be concluded from
+  // that.
+  Result<void> ConfirmBadPages(Context& ctx);
   // For how long the disk has failed to read the first bad page at or behind `at`; 0: there is no
   // bad page.
   nanoseconds FailingFor(CommitLogOffset at) const { return failing_.FailingFor(at); }
@@ -127,6 +133,7 @@ class CommitLog {
   // Whether `file`, the last one and still empty, is gone from the disk.
   Result<bool> WasRemoved(Context& ctx, CommitLogOffset file);
   Result<void> MakeFile(Context& ctx, CommitLogOffset begin);
+  Result<void> ReadInPage(Context& ctx, CommitLogOffset at, std::span<std::byte> into);
   Result<void> ReadAtOnce(Context& ctx, CommitLogOffset at, std::span<std::byte> into);
   Result<std::shared_ptr<runtime::File>> FileOf(Context& ctx, CommitLogOffset at);
   // Null: it is not open.
@@ -148,6 +155,7 @@ class CommitLog {
   std::map<CommitLogOffset, std::shared_ptr<runtime::File>> unsynced_;
   FailingPages failing_;
   bool repeats_failed_reads_ = false;
+  std::set<CommitLogOffset> unconfirmed_bad_pages_;  // by their ends
   runtime::Mutex making_;
   bool sync_failed_ = false;
 };

@@ -36,7 +36,7 @@ Result<void> AcceptLossOfFile(const StoreState& state, const Error& why) {
 
 Result<void> Recovery::Run(Context& ctx) {
   RMQ_TRY(Open(ctx));
-  if (state_.options.accept_data_loss) state_.log->RepeatFailedReads();
+  state_.log->RepeatFailedReads(state_.options.accept_data_loss);
   RMQ_TRY(CommitLogOffset start, ScanStart(ctx));
   RMQ_TRY(FindEnd(ctx, start));
   RMQ_TRY(CheckPromises(ctx));
@@ -47,6 +47,7 @@ Result<void> Recovery::Run(Context& ctx) {
   } else {
     RMQ_TRY(loaded, LoadQueuesUpTo(ctx, start));
   }
+  RMQ_TRY(state_.log->ConfirmBadPages(ctx));
 
   // From here on files change.
   RMQ_TRY(RepairStateFiles(ctx));
@@ -78,6 +79,8 @@ Result<void> Recovery::Run(Context& ctx) {
     RMQ_TRY(replayed, replay.From(ctx, std::min(start, end_)));
   }
   if (!replayed) RMQ_TRY(RebuildQueues(ctx, replay));
+  RMQ_TRY(state_.log->ConfirmBadPages(ctx));
+  state_.log->RepeatFailedReads(false);
   replay.SkipLostOffsets(unwritten_);
   RMQ_TRY(state_.queues->Expire(ctx, state_.log->min_offset()));
   RMQ_SIM_ASSERT(state_.queues->log_begin() >= state_.log->min_offset());
@@ -130,11 +133,13 @@ Result<void> Recovery::LoadStateFiles(Context& ctx) {
     RMQ_TRY(AcceptLossOfFile(state_, why));
     return file.Remove(ctx, directory_);
   };
-  Result<LogDamage> damage = LogDamage::Load(ctx, log, directory_);
+  Result<LogDamage> damage =
+      ReadBeforeGivingUp(ctx, state_, [&] { return LogDamage::Load(ctx, log, directory_); });
   if (!damage.has_value()) RMQ_TRY(give_up(kDamageFile, damage.error()));
   state_.damage = std::move(damage).value_or(LogDamage());
 
-  Result<TopicDeletions> deletions = TopicDeletions::Load(ctx, log, directory_);
+  Result<TopicDeletions> deletions =
+      ReadBeforeGivingUp(ctx, state_, [&] { return TopicDeletions::Load(ctx, log, directory_); });
   if (!deletions.has_value()) RMQ_TRY(give_up(kDeletionsFile, deletions.error()));
   state_.deletions = std::move(deletions).value_or(TopicDeletions());
 
@@ -144,7 +149,8 @@ Result<void> Recovery::LoadStateFiles(Context& ctx) {
     unwritten_ = std::move(snapshot->queues);
     return {};
   };
-  const auto unwritten = Peek(ctx, log, directory_, kUnwrittenQueues, parse);
+  const auto unwritten = ReadBeforeGivingUp(
+      ctx, state_, [&] { return Peek(ctx, log, directory_, kUnwrittenQueues, parse); });
   return unwritten.has_value() ? Result<void>() : give_up(kUnwrittenQueues, unwritten.error());
 }
 

@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "store/files/checkpoint.h"
+#include "store/files/failing_pages.h"
 #include "store/log/log_scanner.h"
 #include "store/queue/queue_snapshot.h"
 #include "store/recovery/queue_replay.h"
@@ -22,6 +23,13 @@ namespace rmq::store {
 // STORE-91: whether a start may go on without a small file that it can't load for the reason `why`.
 // The error has advice for the operator.
 Result<void> AcceptLossOfFile(const StoreState& state, const Error& why);
+
+// STORE-91: calls `read` for a small file, and repeats that before the start would give the file
+// up.
+template <typename Read>
+auto ReadBeforeGivingUp(Context& ctx, const StoreState& state, const Read& read) {
+  return state.options.accept_data_loss ? RepeatUntilSectorIsBad(ctx, read) : read();
+}
 
 class Recovery {
  public:
@@ -35,6 +43,7 @@ class Recovery {
 
   // Fills in state.log, queues, index and the offsets. kCorruption: bytes that the checkpoint
   // promises are missing or wrong; nothing was changed, unless options allow the loss.
+  // kWouldBlock: what the disk returns has changed meanwhile, and the start has to begin anew.
   Result<void> Run(Context& ctx);
 
  private:

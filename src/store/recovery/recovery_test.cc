@@ -149,6 +149,59 @@ SIM_TEST(Recovery, AStartThatAcceptsLossGivesUpNoPageForOneFailedRead) {
   EXPECT_THAT(kept, testing::SizeIs(1));
 }
 
+// Opens the store with accept_data_loss, while no file under `prefix` can be read for `outage`.
+std::unique_ptr<MessageStore> OpenDuringReadErrors(Context& ctx, sim::Simulation& sim,
+                                                   std::string_view prefix, nanoseconds outage) {
+  sim::Disk& disk = sim.disk();
+  disk.DropCache();
+  const sim::DiskHandle root = disk.OpenPath("store", /*create=*/false).value();
+  const sim::DiskHandle log = disk.OpenPath("store/commitlog", /*create=*/false).value();
+  std::vector<sim::DiskHandle> files;
+  for (const std::string& path : FilesUnder(sim, prefix)) {
+    disk.BreakSector(path, 0).value();
+    files.push_back(disk.OpenFile(path.contains("commitlog") ? log : root,
+                                  path.substr(path.rfind('/') + 1), runtime::OpenMode::kRead)
+                        .value());
+  }
+  runtime::TaskGroup group(ctx);
+  group.Spawn("end of the errors", [&](Context& own) {
+    own.SleepFor(outage).value();
+    for (const sim::DiskHandle& file : files) file.inode->bad_sectors.clear();
+  });
+  StoreOptions options = SmallStore();
+  options.accept_data_loss = true;
+  auto store = OpenStore(ctx, sim.runtime(), options);
+  group.Wait();
+  return store;
+}
+
+// STORE-91. In the longer outage, the start has already given up a page when the disk returns.
+SIM_TEST(Recovery, AStartThatAcceptsLossLosesNoMessageToReadErrorsThatPass) {
+  FillStore(ctx, sim);
+  sim.disk().WriteFile("store/abort", "1");
+  const sim::DiskImage image = sim.disk().Image();
+  for (const milliseconds outage : {milliseconds(200), milliseconds(15'000)}) {
+    SCOPED_TRACE(outage.count());
+    sim.disk().Restore(image);
+    auto store = OpenDuringReadErrors(ctx, sim, "store/commitlog/", outage);
+    EXPECT_EQ(store->Stats().damaged_range_count, 0);
+    EXPECT_THAT(BodiesOf(ctx, *store, "T", 0), SizeIs(50));
+    EXPECT_TRUE(store->Close(ctx).has_value());
+  }
+}
+
+// STORE-91.
+SIM_TEST(Recovery, AStartThatAcceptsLossRemovesNoSmallFileForReadErrorsThatPass) {
+  auto store = OpenStore(ctx, sim.runtime());
+  store->Put(ctx, TestMessage("gone", 0, "x")).value();
+  store->Put(ctx, TestMessage("T", 0, "x")).value();
+  ASSERT_TRUE(store->DeleteTopic(ctx, "gone").has_value());
+  ASSERT_TRUE(store->Close(ctx).has_value());
+  store = OpenDuringReadErrors(ctx, sim, "store/deletions", milliseconds(200));
+  EXPECT_TRUE(sim.disk().HasFile("store/deletions"));
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 // STORE-67, STORE-68.
 SIM_TEST(Recovery, RebuildsEverythingFromTheLogAlone) {
   FillStore(ctx, sim);
