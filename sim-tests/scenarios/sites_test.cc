@@ -111,6 +111,57 @@ SIM_TEST(DLedgerSites, AMemberThatIsRestoredAsTheOnlyVoterDoesNotElectItself) {
   EXPECT_EQ(s.Read(s.MasterAt("east")), sent);
 }
 
+// Reverts all machines of the home to snapshots, while the learners run on.
+void ExpectRevertedHomeToServeAll(Context& ctx, sim::Simulation& sim, GroupMode mode,
+                                  bool fails_over) {
+  const int voters = mode == GroupMode::kDLedger ? 3 : 2;
+  TwoSites s(ctx, sim,
+             GroupOptions{.mode = mode, .size = voters + 1, .sync_flush = true, .far_size = 1});
+  const int first = s.Begin();
+  std::vector<std::string> sent = s.SendMany(first, "old", 10);
+  s.SleepFor(seconds(1));
+  std::vector<std::pair<sim::Machine*, sim::DiskImage>> snapshots;
+  for (sim::Machine* machine : s.group().MachinesAt("east"))
+    snapshots.emplace_back(machine, machine->disk().Image());
+  if (fails_over) {
+    s.group().Kill(first);
+    s.AwaitMaster();
+    s.group().Start(first);
+  }
+  for (const std::string& body : s.SendMany(s.AwaitComplete(), "new", 30)) sent.push_back(body);
+  s.SleepFor(seconds(2));
+
+  s.Kill("east");
+  for (const auto& [machine, snapshot] : snapshots) {
+    sim.PowerCut(*machine);
+    machine->disk().Restore(snapshot);
+  }
+  s.Start("east");
+  const int master = s.MasterAt("east");
+  EXPECT_EQ(s.AwaitComplete(), master);
+  EXPECT_EQ(s.Read(master), sent);
+  EXPECT_TRUE(s.AwaitEqualLogs(master, voters));
+  // The learner may have lacked the last commits.
+  EXPECT_TRUE(std::ranges::any_of(s.group().NoteOf(master).epochs, &ha::Epoch::after_loss));
+}
+
+// ROLE-13.
+SIM_TEST_SEEDS(DLedgerSites, AHomeThatIsRevertedGetsItsMessagesBackFromALearner, 3) {
+  ExpectRevertedHomeToServeAll(ctx, sim, GroupMode::kDLedger, /*fails_over=*/false);
+}
+
+SIM_TEST_SEEDS(DLedgerSites, AHomeThatIsRevertedGetsALaterTermBackFromALearner, 3) {
+  ExpectRevertedHomeToServeAll(ctx, sim, GroupMode::kDLedger, /*fails_over=*/true);
+}
+
+SIM_TEST_SEEDS(ControllerSites, AHomeThatIsRevertedGetsItsMessagesBackFromALearner, 3) {
+  ExpectRevertedHomeToServeAll(ctx, sim, GroupMode::kController, /*fails_over=*/false);
+}
+
+SIM_TEST_SEEDS(ControllerSites, AHomeThatIsRevertedGetsALaterTermBackFromALearner, 3) {
+  ExpectRevertedHomeToServeAll(ctx, sim, GroupMode::kController, /*fails_over=*/true);
+}
+
 // SITE-22. The successor has not yet heard its controllers for a second (CONTROLLER-11).
 SIM_TEST(ControllerSites, ASwitchToMembersThatHaveJustStartedSucceedsAtOnce) {
   TwoSites s(ctx, sim, GroupMode::kController);

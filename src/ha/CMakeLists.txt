@@ -14,6 +14,7 @@ rmq_library(NAME ha
     in_sync_keeper.cc
     java_wire.cc
     leadership.cc
+    learner_recovery.cc
     link.cc
     log_copier.cc
     log_repair.cc

@@ -27,12 +27,18 @@ Result<void> ElectedMode::Elect(Context& ctx, Occasion occasion) {
   if (const std::optional<Takeover> takeover = std::exchange(takeover_, std::nullopt)) {
     return RunTakeover(ctx, *takeover);
   }
+  // SITE-11: a member that has heard of a takeover must still know of it after a restart.
+  if (!CheckGeneration().has_value()) RMQ_TRY(node_.Save(ctx));
   const bool is_transfer = std::exchange(transferred_term_, std::nullopt) == election_->term();
   if (!is_transfer) AwaitLeader(ctx, occasion);
   if (election_.role_scope().cancelled()) return {};
   RMQ_TRY(node_.host.CheckTables());
+  learner_recovery_.HearLearners(ctx, Followers());
+  if (election_.role_scope().cancelled()) return {};
+  if (learner_recovery_.must_copy()) return learner_recovery_.Copy(ctx);
   RMQ_TRY(Campaign(ctx, is_transfer));
   if (!election_->leads()) return {};
+  if (!learner_recovery_.ConfirmVictory()) return node_.Save(ctx);
   RMQ_REACHED("ha: a leader is elected");
   RMQ_LOG(node_.runtime.log(), kInfo, "ha", "this member leads term {}", election_->term());
   if (!node_.integrity.is_suspect()) return {};
@@ -168,6 +174,7 @@ Member ElectedMode::Leader() const {
 
 Result<void> ElectedMode::Lead(Context& ctx) {
   RMQ_ASSERT(!leadership_.has_value());
+  learner_recovery_.End();
   LeaderRules& rules = *this;
   const Result<void> ended = leadership_.emplace(node_, election_, rules).Run(ctx);
   leadership_.reset();
@@ -220,6 +227,7 @@ Result<void> ElectedMode::OnRequest(Context& ctx, const Request& request, Reply&
   RMQ_ASSERT(!node_.leads || leadership_.has_value());
   if (node_.leads && !CheckQuorum(ctx.Now()).has_value()) election_.ForgetLeader();
   if (request.type == RequestType::kVote) return OnVoteRequest(ctx, request, reply);
+  if (request.type == RequestType::kDescribe) learner_recovery_.DescribeCommits(reply);
   if (request.type == RequestType::kLead) {
     if (request.transfer && election_.stop().cancelled()) {
       return Fail(ErrorCode::kUnavailable, "it stops");
@@ -240,6 +248,7 @@ void ElectedMode::HearLeader(int64_t term, const std::string& leader, const std:
   election_.leader_heard = node_.runtime.clock().Now();
   leader_address_ = address;
   last_leader_ = leader;
+  learner_recovery_.End();
 }
 
 void ElectedMode::OnAnnouncement(const Request& request) {

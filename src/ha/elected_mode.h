@@ -12,6 +12,7 @@
 
 #include "ha/election_state.h"
 #include "ha/leadership.h"
+#include "ha/learner_recovery.h"
 #include "ha/mode.h"
 
 namespace rmq::ha {
@@ -33,7 +34,8 @@ class ElectedMode : public Mode, protected LeaderRules {
   void BeginTakeover(const raft::Ids& members) final;
 
  protected:
-  ElectedMode(Node& node, ElectionState& election) : node_(node), election_(election) {
+  ElectedMode(Node& node, ElectionState& election)
+      : node_(node), election_(election), learner_recovery_(node, election) {
     node.mode = this;
   }
 
@@ -99,6 +101,7 @@ class ElectedMode : public Mode, protected LeaderRules {
 
   Node& node_;
   ElectionState& election_;
+  LearnerRecovery learner_recovery_;
   std::optional<Leadership> leadership_;
   std::string leader_address_;  // as announced by the leader
   // The term whose leader has told this member to campaign at once (DLEDGER-17).
