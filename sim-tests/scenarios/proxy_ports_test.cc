@@ -37,12 +37,14 @@ std::string Preface() {
   return "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frame(kSettings, 0, 0, "");
 }
 
-std::string BeginSend(uint32_t stream) {
-  const std::array<std::pair<std::string, std::string>, 5> fields = {
+std::string BeginCall(uint32_t stream, const std::string& method) {
+  const std::array<std::pair<std::string, std::string>, 7> fields = {
       {{":method", "POST"},
        {":scheme", "http"},
        {":authority", "mq"},
-       {":path", std::string(proxy::kServicePath) + "SendMessage"},
+       {":path", std::string(proxy::kServicePath) + method},
+       {std::string(proxy::kClientIdHeader), "raw"},
+       {"grpc-timeout", "30S"},
        {"content-type", "application/grpc"}}};
   std::string block;
   for (const auto& [name, value] : fields) {
@@ -50,6 +52,32 @@ std::string BeginSend(uint32_t stream) {
         "\0"s + static_cast<char>(name.size()) + name + static_cast<char>(value.size()) + value;
   }
   return Frame(kHeaders, kEndOfHeaders, stream, block);
+}
+
+std::string BeginSend(uint32_t stream) {
+  return BeginCall(stream, "SendMessage");
+}
+
+// A consumer of the first proxy that asks for one message, and reads nothing.
+std::unique_ptr<runtime::Stream> ReceiveWithoutReading(ProxyScenario& s) {
+  constexpr char kEndOfStream = 1;
+  v2::ReceiveMessageRequest request;
+  request.mutable_group()->set_name(ProxyScenario::kGroup);
+  request.mutable_message_queue()->mutable_topic()->set_name(Scenario::kTopic);
+  request.mutable_message_queue()->set_id(-1);
+  request.mutable_filter_expression()->set_type(v2::TAG);
+  request.mutable_filter_expression()->set_expression("*");
+  request.set_batch_size(1);
+  proxy::SetDuration(*request.mutable_invisible_duration(), minutes(10));
+  proxy::SetDuration(*request.mutable_long_polling_timeout(), milliseconds(500));
+  std::string message;
+  proxy::AppendMessage(message, request);
+  auto stream =
+      runtime::Dial(s.limited, s.sim().runtime().network(), s.proxies->address(0)).value();
+  const std::string bytes =
+      Preface() + BeginCall(1, "ReceiveMessage") + Frame(kData, kEndOfStream, 1, message);
+  runtime::WriteFully(s.limited, *stream, AsBytes(bytes)).value();
+  return stream;
 }
 
 // Whether the first proxy answers a ping that follows `bytes`.
@@ -543,6 +571,22 @@ SIM_TEST(ProxyBounds, RefuseRequestsBeyondTheBudgetAndServeAgainWhenItIsFree) {
   kept->call().Cancel();
   EXPECT_EQ(s.Put(s.Order(std::string(700'000, 'x'))).status().code(), v2::OK);
   EXPECT_THAT(s.Take(*s.first).messages, SizeIs(1));
+}
+
+// PROXY-22.
+SIM_TEST(ProxyBounds, ConsumersThatReadNothingShutOutNeitherProducersNorOtherConsumers) {
+  ProxyScenario s(ctx, sim,
+                  [](proxy::ProxyConfig& config) { config.max_buffered_bytes = 1 << 20; });
+  for (const char letter : {'a', 'b', 'c', 'd'}) s.Put(s.Order(std::string(700'000, letter)));
+  std::vector<std::unique_ptr<runtime::Stream>> stuck;
+  for (int i = 0; i < 3; ++i) {
+    stuck.push_back(ReceiveWithoutReading(s));
+    s.SleepFor(milliseconds(200));
+  }
+  const auto sent = s.first->Send(s.limited, s.Order(std::string(700'000, 'e')));
+  ASSERT_TRUE(sent.has_value()) << sent.error().ToString();
+  EXPECT_EQ(sent->status().code(), v2::OK);
+  EXPECT_FALSE(s.Take(*s.first, seconds(5)).messages.empty());
 }
 
 // PROXY-23, ACCESS-18. Machines have consecutive addresses, so each gets another thread.

@@ -22,6 +22,10 @@ constexpr int kReadsInATurn = 4;
 constexpr size_t kWriteSize = 128 << 10;
 constexpr int kWritesInATurn = 8;
 constexpr seconds kWatchInterval{5};
+// While the share of unread responses is used up, a peer has this long to read what waits for it.
+constexpr seconds kTimeToRead{1};
+// So much may wait on a connection without counting as a backlog.
+constexpr size_t kFreeUnsentBytes = 16 << 10;
 // A stalled store makes a busy client cancel thousands of calls at once.
 constexpr int64_t kResetBurst = 5000;
 constexpr int64_t kResetsPerWatch = 1000;
@@ -231,9 +235,12 @@ Endpoint Call::peer() const {
   return session_ == nullptr ? Endpoint() : session_->peer();
 }
 
+// The second half of the share is kept for the peers that have no backlog.
 bool Call::has_room() const {
-  return session_ != nullptr && !budget_->spent() &&
-         session_->unsent_bytes_ < session_->options_.max_unsent_bytes / 2;
+  if (session_ == nullptr) return false;
+  const size_t unsent = session_->unsent_bytes_;
+  return unsent < session_->options_.max_unsent_bytes / 2 &&
+         budget_->unread <= budget_->unread_limit() / (unsent > kFreeUnsentBytes ? 2 : 1);
 }
 
 void Call::BeginStreaming() {
@@ -260,14 +267,16 @@ void Call::Respond() {
 void Call::Write(std::string messages) {
   if (finished() || messages.empty()) return;
   if (session_->unsent_bytes_ == 0) session_->last_progress_ = session_->executor_.Now();
-  // Under a spent budget only a peer that reads promptly keeps its connection.
-  const size_t most = budget_->spent() ? kStreamWindow : session_->options_.max_unsent_bytes;
+  // Not every writer asks for room, so far beyond the share a peer gets no time to read.
+  const bool is_overdrawn = budget_->unread > 2 * budget_->unread_limit();
+  const size_t most = is_overdrawn ? kStreamWindow : session_->options_.max_unsent_bytes;
   if (session_->unsent_bytes_ > most) {
     session_->fault_ = Error(ErrorCode::kResourceExhausted, "the peer does not read its responses");
   }
   session_->unsent_bytes_ += messages.size();
-  budget_->used += messages.size();
+  budget_->unread += messages.size();
   outbox_.push_back(std::move(messages));
+  if (!session_->reading_watch_.armed()) session_->WatchReading();
   Respond();
 }
 
@@ -313,6 +322,7 @@ Session::Session(runtime::Executor& executor, Role role, std::unique_ptr<runtime
       frame_buffer_(options.frame_buffer),
       resets_left_(kResetBurst),
       watch_(executor),
+      reading_watch_(executor),
       last_received_(executor.Now()),
       last_progress_(executor.Now()) {}
 
@@ -374,6 +384,7 @@ void Session::Close(const Error& why) {
   if (std::exchange(closed_, true)) return;
   const std::shared_ptr<Session> keep = shared_from_this();
   watch_.Disarm();
+  reading_watch_.Disarm();
   stream_->WhenReadable(nullptr);
   stream_->WhenWritable(nullptr);
   if (ends_at_ == kNever) stream_->Abort();  // Else its destructor lets the last bytes leave.
@@ -388,7 +399,8 @@ void Session::End(const CallPtr& call) {
   for (const std::string& part : std::exchange(call->outbox_, {})) unsent += part.size();
   unsent -= std::exchange(call->outbox_taken_, 0);
   unsent_bytes_ -= unsent;
-  call->budget_->used -= unsent;
+  owed_bytes_ -= std::min(owed_bytes_, unsent);
+  call->budget_->unread -= unsent;
   call->session_ = nullptr;
   calls_.erase(Locate(call->id_));
   recent_ = calls_.end();
@@ -416,6 +428,17 @@ void Session::Watch() {
     if (now < call->awaited_since_ + options_.message_timeout) continue;
     Refuse(*call, GrpcStatus::kDeadlineExceeded, "the message has not arrived in time");
   }
+}
+
+// PROXY-22. Each session judges itself, because the others may belong to other threads.
+void Session::WatchReading() {
+  if (closed_ || unsent_bytes_ <= kFreeUnsentBytes) return;
+  owed_bytes_ = unsent_bytes_ - kFreeUnsentBytes;
+  reading_watch_.Arm(executor_.Now() + kTimeToRead, [this] {
+    const Budget& budget = *options_.budget;
+    if (owed_bytes_ == 0 || budget.unread <= budget.unread_limit()) return WatchReading();
+    Close(Error(ErrorCode::kResourceExhausted, "the peer does not read its responses"));
+  });
 }
 
 size_t Session::BufferedBytes() const {
@@ -744,7 +767,8 @@ size_t Session::TakeOutput(Call& call, std::span<uint8_t> into) {
   }
   call.outbox_.erase(call.outbox_.begin(), part);
   unsent_bytes_ -= taken;
-  call.budget_->used -= taken;
+  owed_bytes_ -= std::min(owed_bytes_, taken);
+  call.budget_->unread -= taken;
   if (taken > 0) last_progress_ = executor_.Now();
   return taken;
 }

@@ -31,11 +31,14 @@ namespace rmq::http2 {
 
 class Session;
 
-// Counts the bytes of the requests and unread answers of all sessions that share it. Any thread.
+// Counts the bytes of all sessions that share it. Unread responses have a share of their own, so
+// that peers which read nothing shut out no requests. Any thread.
 struct Budget {
   size_t limit = size_t{512} << 20;
-  std::atomic<size_t> used = 0;
+  std::atomic<size_t> used = 0;    // by requests
+  std::atomic<size_t> unread = 0;  // by responses
   [[nodiscard]] bool spent() const { return used > limit; }
+  [[nodiscard]] size_t unread_limit() const { return limit / 2; }
 };
 
 // nghttp2 gives each session a buffer for the frame that it encodes, and that is most of an idle
@@ -228,6 +231,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool Encode();
   size_t TakeOutput(Call& call, std::span<uint8_t> into);
   void Watch();
+  void WatchReading();
 
   runtime::Executor& executor_;
   const Role role_;
@@ -243,10 +247,12 @@ class Session : public std::enable_shared_from_this<Session> {
   size_t admitted_bytes_ = 0;
   size_t withheld_bytes_ = 0;
   size_t unsent_bytes_ = 0;  // in the calls' outboxes
+  size_t owed_bytes_ = 0;    // of those, what has to leave before `reading_watch_` fires
   std::string encoded_;      // frames that the stream has not taken yet
   int64_t resets_left_;
   std::optional<Error> fault_;  // It closes the session once nghttp2 has returned.
   runtime::Timer watch_;
+  runtime::Timer reading_watch_;
   Tick last_received_;
   Tick last_progress_;  // of writing, or when there was nothing to write
   Tick ends_at_ = kNever;

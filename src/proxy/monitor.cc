@@ -81,10 +81,12 @@ void Monitor::Start(Context& ctx, const ProxyConfig& config, metrics::Options op
 Result<void> Monitor::Measure(Context& ctx, metrics::Page& page) {
   RMQ_TRY(const Census census, take_census_(ctx));
   page.Gauge("rocketmq_proxy_up", "1 while the proxy runs.").Add(1);
-  page.Gauge("rocketmq_proxy_buffered_bytes", "Memory for the data of calls in progress.")
+  page.Gauge("rocketmq_proxy_buffered_bytes", "Memory for the requests of calls in progress.")
       .Add(static_cast<int64_t>(budget_.used));
   page.Gauge("rocketmq_proxy_max_buffered_bytes", "Beyond this much, calls are refused.")
       .Add(static_cast<int64_t>(budget_.limit));
+  page.Gauge("rocketmq_proxy_unread_bytes", "Memory for responses that gRPC clients have not read.")
+      .Add(static_cast<int64_t>(budget_.unread));
   MeasureClients(census, page);
   MeasureCalls(census.calls, page);
   return {};

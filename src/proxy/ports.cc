@@ -146,6 +146,13 @@ void Ports::MessageArrived(const http2::CallPtr& call, std::string_view message)
 
 void Ports::SessionEnded(http2::Session& session, const Error& why) {
   RMQ_LOG(runtime_.log(), kDebug, "proxy", "{}: {}", session.peer().ToString(), why.ToString());
+  const Tick now = runtime_.executor().Now();
+  if (why.code() == ErrorCode::kResourceExhausted && now >= next_warning_) {
+    next_warning_ = now + minutes(1);
+    RMQ_LOG(runtime_.log(), kWarn, "proxy",
+            "the connection of {} is closed: {}. No other one is logged for a minute",
+            session.peer().ToString(), why.message());
+  }
   service_.SessionEnded(session);
   sessions_.erase(session.id());
 }

@@ -76,6 +76,7 @@ class Ports final : private http2::CallHandler {
   const http2::SessionOptions options_;
   access::ProtectedMode protected_mode_;
   tls::RefusalWarnings refusals_;
+  Tick next_warning_;                       // of a connection that was closed at a bound
   std::map<uint64_t, Newcomer> newcomers_;  // in the order of arrival
   std::map<uint64_t, GrpcConnection> sessions_;
 };

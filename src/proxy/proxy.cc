@@ -251,8 +251,8 @@ Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions opti
   proxy->Stop(stopping);
   proxy.reset();
   // A proxy that miscounts would refuse everybody in the end.
-  RMQ_ASSERT(shared.budget->used == 0 && shared.counts->connections == 0 &&
-             *shared.calls_under_way == 0);
+  RMQ_ASSERT(shared.budget->used == 0 && shared.budget->unread == 0 &&
+             shared.counts->connections == 0 && *shared.calls_under_way == 0);
   if (!grpc.has_value()) return Fail(grpc.error());
   RMQ_LOG(runtime.log(), kInfo, "proxy", "stopped");
   return {};

@@ -82,7 +82,9 @@ constexpr ProxyKey kProxyKeys[] = {
      kZeroIsMax},
     {"maxBufferedBytes",
      &ProxyConfig::max_buffered_bytes,
-     {"The most memory for the data of calls in progress. Beyond it, calls are refused.", "bytes"},
+     {"The most memory for the requests of calls in progress. Beyond it, calls are refused. "
+      "Responses that gRPC clients have not read get half as much in addition.",
+      "bytes"},
      1 << 20,
      INT64_MAX},
     {"grpcWorkerLoopNum", &ProxyConfig::worker_count,
