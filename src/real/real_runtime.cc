@@ -11,6 +11,7 @@
 #include <cstring>
 #include <fstream>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/assert.h"
@@ -211,7 +212,15 @@ int32_t RealRuntime::process_id() const {
 
 int64_t RealRuntime::machine_memory() const {
   const int64_t installed = int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE);
-  return std::min(installed, ReadCgroupLimits().memory_bytes.value_or(installed));
+  int64_t bytes = std::min(installed, ReadCgroupLimits().memory_bytes.value_or(installed));
+  // Beyond `ulimit -v` or `ulimit -d`, an allocation fails.
+  for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
+    rlimit limit{};
+    if (::getrlimit(resource, &limit) == 0 && std::cmp_less(limit.rlim_cur, bytes)) {
+      bytes = static_cast<int64_t>(limit.rlim_cur);
+    }
+  }
+  return bytes;
 }
 
 // A container may see all processors of its machine, and have the time of a few.

@@ -403,6 +403,25 @@ TEST(RealRuntime, KnowsTheMemoryOfItsMachineOrCgroup) {
   });
 }
 
+// BROKER-118.
+TEST(RealRuntime, CountsNoMoreMemoryThanUlimitAllows) {
+  RunWith(Quiet(), [&](Context&, Runtime& world) {
+    const int64_t allowed = world.machine_memory() - (1 << 20);
+    int64_t mapped_pages = 0;
+    std::ifstream("/proc/self/statm") >> mapped_pages;
+    // A sanitizer has mapped terabytes, and could not allocate under the limit.
+    if (mapped_pages * ::sysconf(_SC_PAGESIZE) > allowed) GTEST_SKIP();
+    for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
+      rlimit before{};
+      ASSERT_EQ(::getrlimit(resource, &before), 0);
+      const rlimit lower{.rlim_cur = static_cast<rlim_t>(allowed), .rlim_max = before.rlim_max};
+      ASSERT_EQ(::setrlimit(resource, &lower), 0);
+      EXPECT_EQ(world.machine_memory(), allowed);
+      ::setrlimit(resource, &before);
+    }
+  });
+}
+
 TEST(RealRuntime, CountsTheProcessorsThatItMayUse) {
   EXPECT_TRUE(HoldsInAChild([] {
     cpu_set_t one;

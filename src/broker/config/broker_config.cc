@@ -552,7 +552,8 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("maxMemoryBytes", c.max_memory_bytes, kAtStart,
              {"The broker's memory budget, at least 128 MiB. Small sends, held pulls and pops, "
               "unread responses and hotTailSize may each use an eighth of it, and large requests a "
-              "quarter. 0 means half of the memory of the machine or its cgroup.",
+              "quarter. 0 means half of the memory that the machine, its cgroup, ulimit -v and "
+              "ulimit -d allow.",
               "bytes"},
              {.min = 0});
   schema.Add("largeRequestMemoryBytes", c.large_request_memory_bytes, kAtStart,
