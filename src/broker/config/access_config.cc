@@ -89,6 +89,28 @@ Result<void> ChooseInnerUser(runtime::Runtime& runtime, const AccessSurroundings
   return {};
 }
 
+// ACCESS-15, ACCESS-33.
+Result<void> TurnOnAclFiles(Context& ctx, runtime::Runtime& runtime,
+                            const config::ConfigSchema& schema,
+                            const AccessSurroundings& surroundings, AccessConfig& config) {
+  const config::ConfigKey& key =
+      *schema.Find(config.acl_enable ? "aclEnable" : "migrateAuthFromV1Enabled");
+  const bool keys_name_a_user = !config.inner_user_json.empty() || !config.first_user_json.empty();
+  // Apache 5.5 ignores aclEnable, so a file that is written for its users may still have that key.
+  const bool needs_files = !keys_name_a_user || !config.authentication_enabled;
+  if (config.acl_enable) config.authentication_enabled = config.authorization_enabled = true;
+  Result<void> read = config.acl_files.Load(
+      ctx, runtime, PlacesOfAclFiles(ctx, runtime.files(), surroundings, config.plain_acl_path));
+  if (read.has_value() && !keys_name_a_user) read = ChooseInnerUser(runtime, surroundings, config);
+  if (read.has_value()) return {};
+  const std::string why =
+      fmt::format("{}: {}=true: {}", key.place, key.name, read.error().message());
+  if (needs_files || read.error().code() != ErrorCode::kNotFound)
+    return Fail(ErrorCode::kInvalidArgument, why);
+  RMQ_LOG(runtime.log(), kWarn, "broker", "{}; going on without ACL files", why);
+  return {};
+}
+
 template <const config::LimitKind& kKind>
 Result<config::Limits> ParseLimitsOf(std::string_view list) {
   return config::ParseLimits(kKind, list);
@@ -163,19 +185,8 @@ Result<void> ResolveAccessKeys(Context& ctx, runtime::Runtime& runtime,
                             key.place, key.name, key.text));
   }
   RMQ_TRY(config.ha_admitted_addresses, access::Network::ParseList(config.ha_admitted_text));
-  if (config.acl_enable) config.authentication_enabled = config.authorization_enabled = true;
   if (config.acl_enable || config.migrate_from_v1) {
-    Result<void> read = config.acl_files.Load(
-        ctx, runtime, PlacesOfAclFiles(ctx, runtime.files(), surroundings, config.plain_acl_path));
-    if (read.has_value() && config.inner_user_json.empty() && config.first_user_json.empty()) {
-      read = ChooseInnerUser(runtime, surroundings, config);
-    }
-    const config::ConfigKey& key =
-        *schema.Find(config.acl_enable ? "aclEnable" : "migrateAuthFromV1Enabled");
-    if (!read.has_value()) {
-      return Fail(ErrorCode::kInvalidArgument,
-                  fmt::format("{}: {}=true: {}", key.place, key.name, read.error().message()));
-    }
+    RMQ_TRY(TurnOnAclFiles(ctx, runtime, schema, surroundings, config));
   } else if (!config.plain_acl_path.empty()) {
     RMQ_LOG(runtime.log(), kWarn, "broker", "{}: {} is not read without aclEnable=true",
             schema.Find("plainAclPath")->place, config.plain_acl_path);

@@ -70,7 +70,8 @@ Result<void> AclFiles::Load(Context& ctx, runtime::Runtime& runtime, Places plac
   places_ = std::move(places);
   Contents contents = ReadAll(ctx, runtime.files());
   if (contents.empty() || (places_.main_file_is_named && !contents.contains(places_.main_file))) {
-    return Fail(ErrorCode::kInvalidArgument, fmt::format("there is no file {}", places_.main_file));
+    return Fail(places_.main_file_is_named ? ErrorCode::kInvalidArgument : ErrorCode::kNotFound,
+                fmt::format("there is no file {}", places_.main_file));
   }
   const std::vector<std::string> mistakes = Take(runtime.log(), std::move(contents));
   if (mistakes.empty()) return {};

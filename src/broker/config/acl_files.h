@@ -26,7 +26,8 @@ class AclFiles {
     std::string directory;
   };
 
-  // Fails if there is no file, or if one can't be read or has a mistake.
+  // kInvalidArgument: the named file is missing, or a file can't be read or has a mistake.
+  // kNotFound: there is no file at all. It is then loaded, without any account.
   Result<void> Load(Context& ctx, runtime::Runtime& runtime, Places places);
   // Until `ctx` ends. `changed` gets the names of the accounts that have come, gone or changed.
   // REQUIRES: loaded.

@@ -127,6 +127,22 @@ SIM_TEST_OPTIONS(AclFiles, TheLogNamesAnEditThatTheTableOverrides, 1, WithWarnin
   EXPECT_THAT(TheWarnings().lines, Contains(HasSubstr("User:shop has changed in the ACL files")));
 }
 
+// ACCESS-33.
+SIM_TEST_OPTIONS(AclFiles, AreNotNeededByABrokerWhoseKeysNameAUser, 1, WithWarnings()) {
+  BrokerWithAclFiles b(ctx, sim);
+  b.broker.WriteConfigFile(
+      "aclEnable=true\nauthenticationEnabled=true\nauthorizationEnabled=true\n"
+      R"(initAuthenticationUser={"username":"root","password":"r"})"
+      "\n"
+      R"(innerClientAuthenticationCredentials={"accessKey":"root","secretKey":"r"})"
+      "\n");
+  ASSERT_FALSE(b.broker.StartAndWait(ctx, {{"plainAclPath", "/named.yml"}}));
+  EXPECT_THAT(b.broker.error()->message(), HasSubstr("there is no file /named.yml"));
+  ASSERT_TRUE(b.broker.StartAndWait(ctx, {})) << b.broker.error()->ToString();
+  EXPECT_TRUE(b.Serves({"root", "r"}));
+  EXPECT_EQ(b.client.CodeOf(b.broker, SendRequest({})), wire::ResponseCode::kNoPermission);
+}
+
 // ACCESS-35.
 SIM_TEST(AclFiles, NeedNoAdminUnlessTheBrokerHasReplicas) {
   BrokerWithAclFiles b(ctx, sim);
