@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <ranges>
+#include <span>
+#include <utility>
 
 #include "base/parse_integer.h"
 #include "base/text.h"
@@ -16,13 +19,35 @@ namespace {
 constexpr auto kLimitUnits = std::to_array<std::string_view>({"", "KiB", "MiB", "GiB", "TiB"});
 constexpr int64_t kLargestByteLimit = int64_t{1} << 60;
 
-// Empty: `unit` is not the name of a unit, and not its first letter.
-std::optional<size_t> PowerOfLimitUnit(std::string_view unit) {
-  for (size_t power = 0; power < kLimitUnits.size(); ++power) {
-    const std::string_view name = kLimitUnits.at(power);
-    if (SameIgnoringCase(unit, name) || SameIgnoringCase(unit, name.substr(0, 1))) return power;
+// G, Gi and GiB are powers of 1,024, and GB is one of 1,000. Empty: `unit` is no unit.
+std::optional<int64_t> BytesOfLimitUnit(std::string_view unit) {
+  if (unit.empty() || SameIgnoringCase(unit, "B")) return 1;
+  int64_t binary = 1;
+  int64_t decimal = 1;
+  for (const std::string_view name : std::span(kLimitUnits).subspan(1)) {
+    binary *= 1024;
+    decimal *= 1000;
+    if (SameIgnoringCase(unit, name.substr(0, unit.size()))) return binary;
+    if (SameIgnoringCase(unit, fmt::format("{}B", name.front()))) return decimal;
   }
   return std::nullopt;
+}
+
+// Reads a text such as "1.5 GiB", and rounds down to whole bytes.
+std::optional<int64_t> ParseLimitInBytes(std::string_view text) {
+  const std::optional<uint64_t> whole = TakeInteger<uint64_t>(text);
+  const bool has_point = text.starts_with('.');
+  if (has_point) text.remove_prefix(1);
+  const std::string_view fraction = text.substr(0, text.find_first_not_of("0123456789"));
+  const std::optional<int64_t> unit =
+      BytesOfLimitUnit(Trim(text.substr(fraction.size()), kSpaceAndTab));
+  if (!whole.has_value() || !unit.has_value() || (has_point && (fraction.empty() || *unit == 1)) ||
+      std::cmp_greater(*whole, kLargestByteLimit / *unit)) {
+    return std::nullopt;
+  }
+  int64_t part = 0;
+  for (const char digit : std::views::reverse(fraction)) part = (part + (digit - '0') * *unit) / 10;
+  return static_cast<int64_t>(*whole) * *unit + part;
 }
 
 bool AppliesTo(const LimitKind& kind, std::string_view key) {
@@ -51,14 +76,10 @@ Result<int64_t> ParseLimit(const LimitKind& kind, std::string_view key, std::str
                 "a consumer group (Group:) can be limited only in pullRateLimits");
   }
   text = Trim(text, kSpaceAndTab);
-  std::string_view unit = text;
-  const int64_t number = TakeInteger(unit).value_or(0);
-  const auto power = PowerOfLimitUnit(Trim(unit, kSpaceAndTab));
+  const int64_t limit =
+      (kind.counts_bytes ? ParseLimitInBytes(text) : ParseInteger(text)).value_or(0);
   const int64_t most = kind.counts_bytes ? kLargestByteLimit : INT32_MAX;
-  if (power.has_value() && (kind.counts_bytes || *power == 0) && number >= 1 &&
-      number <= most >> (10 * *power)) {
-    return number << (10 * *power);
-  }
+  if (limit >= 1 && limit <= most) return limit;
   return Fail(ErrorCode::kInvalidArgument,
               kind.counts_bytes
                   ? "must be a positive number of bytes, such as 65536, 512KiB or 20GiB"

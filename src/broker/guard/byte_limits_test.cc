@@ -253,7 +253,7 @@ SIM_TEST(ByteLimits, MetricsHaveTheHundredLargestTopics) {
 SIM_TEST(ByteLimits, AMalformedListIsRefusedWithItsPart) {
   Tenants t(ctx, sim);
   for (const std::string part :
-       {"User:a=1X", "Topic:a=0", "Topic:a=9999999T", "a=1", "User:a=1.5G"}) {
+       {"User:a=1X", "Topic:a=0", "Topic:a=9999999T", "a=1", "User:a=1.5"}) {
     EXPECT_THAT(t.Ask("root", ConfigRequest("storedByteLimits=User:b=1 MiB," + part)).remark,
                 HasSubstr("'" + part + "' is not like Topic:orders=20GiB"));
   }

@@ -95,7 +95,7 @@ TEST(ParseClusterFile, RefusesByLineAndKey) {
       {"limits: [{name: shop}]",
        "f:1: name: must be like Topic:orders, User:alice, Group:billing or User:*"},
       {"limits: [{name: 'user:shop'}]", "f:1: name: must be written as User:shop"},
-      {"limits: [{name: 'User:shop', storedBytes: 1.5G}]",
+      {"limits: [{name: 'User:shop', storedBytes: 1.5X}]",
        "f:1: storedBytes: must be a positive number of bytes, such as 65536, 512KiB or 20GiB"},
       {"limits: [{name: 'Group:g', storedBytes: 1}]",
        "f:1: storedBytes: a consumer group (Group:) can be limited only in pullRateLimits"},
