@@ -27,6 +27,52 @@ std::vector<RequestEntry> Sorted(std::vector<RequestEntry> entries) {
   return entries;
 }
 
+// BROKER-60: the feature of Apache's servers that `code` belongs to, if ours lack it. Empty for all
+// other codes.
+std::string_view MissingFeatureOf(wire::RequestCode code) {
+  using enum wire::RequestCode;
+  switch (code) {
+    case kUpdateAndCreateStaticTopic:
+      return "static topics";
+    case kAddBroker:
+    case kRemoveBroker:
+      return "broker containers";
+    case kNotifyMinBrokerIdChange:
+    case kResetMasterFlushOffset:
+      return "slaves that act as master";
+    case kCheckRocksDbCqWriteProgress:
+    case kExportRocksDbConfigToJson:
+    case kSwitchTimerEngine:
+    case kPopRollback:
+      return "RocksDB engines";
+    case kUpdateColdDataFlowCtrConfig:
+    case kRemoveColdDataFlowCtrConfig:
+      return "flow control for cold data";
+    case kSetCommitLogReadMode:
+      return "read-ahead modes";
+    case kUpdateAndCreateAclConfig:
+    case kDeleteAclConfig:
+    case kGetBrokerClusterAclInfo:
+    case kUpdateGlobalWhiteAddrsConfig:
+    case kGetBrokerClusterAclConfig:
+      return "commands for ACL files";
+    case kNotifyBrokerRoleChanged:
+      return "support for Apache's controllers";
+    default:
+      return {};
+  }
+}
+
+// Tools look for Apache's words, so these come first.
+std::string WhyNotServed(const Request& request) {
+  std::string remark = fmt::format(" request type {} not supported", request.command().code);
+  if (const std::string_view feature = MissingFeatureOf(request.code()); !feature.empty()) {
+    remark += fmt::format(R"(: this server has no {}. See "What is missing" in docs/migrating.md)",
+                          feature);
+  }
+  return remark;
+}
+
 // Answers what the handler returned.
 void Finish(Request& request, Answer answer) {
   if (!answer.has_value()) {
@@ -60,8 +106,7 @@ void Dispatcher::Dispatch(const std::shared_ptr<Connection>& connection,
   const RequestEntry* entry = Find(request.code());
   if (entry == nullptr) {
     return request.Reply(
-        request.Refuse(ResponseCode::kRequestCodeNotSupported,
-                       fmt::format(" request type {} not supported", request.command().code)));
+        request.Refuse(ResponseCode::kRequestCodeNotSupported, WhyNotServed(request)));
   }
   if (const auto* quick = std::get_if<QuickHandler>(&entry->handler)) {
     return Finish(request, (*quick)(request));

@@ -81,6 +81,19 @@ SIM_TEST(Dispatcher, AnswersWithWhatTheHandlerReturns) {
   service.Close(ctx);
 }
 
+// BROKER-60.
+SIM_TEST(Dispatcher, NamesTheMissingFeatureOfARequestThatOnlyApacheServes) {
+  Service service(ctx, sim);
+  const wire::RemotingCommand refused =
+      service.client->Call(ctx, wire::MakeRequest(RequestCode::kUpdateAndCreateStaticTopic))
+          .value();
+  EXPECT_EQ(refused.response_code(), ResponseCode::kRequestCodeNotSupported);
+  EXPECT_EQ(refused.remark,
+            " request type 513 not supported: this server has no static topics. See \"What is "
+            "missing\" in docs/migrating.md");
+  service.Close(ctx);
+}
+
 SIM_TEST(Dispatcher, AFloodOfOneCodeShutsOutNoOther) {
   Service service(ctx, sim);
   for (int i = 0; i < 3; ++i) {
