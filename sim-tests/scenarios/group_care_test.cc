@@ -308,6 +308,48 @@ SIM_TEST(SelfRepair, AFollowerWithACorruptNewestMessageCopiesItAgain) {
   EXPECT_TRUE(three.AwaitEqualLogs(leader, follower));
 }
 
+// HA-18. Each file in turn is cut short, and then each but the first is removed.
+SIM_TEST(SelfRepair, AFollowerWithALogFileThatIsShortOrMissingCopiesItAgain) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const int follower = (leader + 1) % 3;
+  three.SendMany(leader, "m", 300);
+  three.SleepFor(seconds(5));
+  sim::Disk& disk = three.group().machine(follower).disk();
+  const std::vector<std::string> names = disk.ListNames("store/commitlog");
+  ASSERT_GE(names.size(), 3U);
+  for (size_t i = 0; i + 1 < 2 * names.size(); ++i) {
+    const bool is_cut = i < names.size();
+    const std::string path = "store/commitlog/" + names.at(is_cut ? i : i + 1 - names.size());
+    SCOPED_TRACE(fmt::format("{} {}", is_cut ? "short" : "missing", path));
+    three.group().Stop(follower);
+    ASSERT_TRUE(WaitUntil(ctx, seconds(30), [&] { return !three.group().Runs(follower); }));
+    if (is_cut) {
+      disk.WriteFile(path, disk.ReadFile(path).value().substr(0, 300));
+    } else {
+      disk.RemoveFile(path).value();
+    }
+    three.group().Start(follower);
+    ASSERT_EQ(three.AwaitMaster(2), leader);
+    ASSERT_TRUE(three.AwaitEqualLogs(leader, follower));
+  }
+}
+
+// HA-18.
+SIM_TEST(SelfRepair, AMasterWithALogFileThatIsShortServesAllMessagesAgain) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  const std::vector<std::string> sent = pair.SendMany(pair.Begin(), "m", 100);
+  pair.SleepFor(seconds(5));
+  pair.group().Kill(0);
+  sim::Disk& disk = pair.group().machine(0).disk();
+  const std::string path = ReplicaScenario::kFirstLogFile;
+  disk.WriteFile(path, disk.ReadFile(path).value().substr(0, 1000));
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
+  EXPECT_EQ(pair.Read(0), sent);
+}
+
 // STORE-102, HA-15.
 SIM_TEST(SelfRepair, ACorruptMessageThatNoClientReadsIsRepaired) {
   ReplicaScenario three(ctx, sim, {});

@@ -106,8 +106,8 @@ struct StoreOptions {
   // Opens a store that has lost bytes it had promised, without them, instead of refusing
   // (STORE-61).
   bool accept_data_loss = false;  // acceptDataLoss, which Java's broker doesn't have
-  // Called before a start refuses a log whose end is corrupt. True: a replica has that end, and the
-  // caller has durably noted that this log lacks it, so it is cut off (HA-18). May be empty.
+  // Called before a start refuses a log with a corrupt end, or a short or missing file. True: a
+  // replica has those bytes, and the caller has durably noted the lack (HA-18). May be empty.
   std::function<Result<bool>(Context&)> may_cut_corrupt_end;
 
   // messageDelayLevel: SCHEDULE_TOPIC_XXXX units carry the time of delivery.

@@ -61,6 +61,10 @@ Result<std::unique_ptr<CommitLog>> CommitLog::Open(Context& ctx, runtime::FileSy
 
 Result<void> CommitLog::FindFiles(Context& ctx, bool fill) {
   RMQ_TRY(const auto entries, directory_->List(ctx));
+  const auto say_missing = [this](CommitLogOffset begin) {
+    return fmt::format("{}/{}: missing, although a later file exists", path(),
+                       OffsetFileName(begin.value));
+  };
   std::optional<CommitLogOffset> next;
   std::vector<CommitLogOffset> lacking;
   for (const runtime::DirectoryEntry& entry : entries) {  // Sorted: names sort as their numbers.
@@ -74,12 +78,7 @@ Result<void> CommitLog::FindFiles(Context& ctx, bool fill) {
     if (next.has_value() && *next != CommitLogOffset{*offset}) {
       RMQ_REACHED("store: a log file is missing between others");
       const int64_t missing = (*offset - next->value) / file_size_;
-      if (!fill || missing > kMostMissing) {
-        return Fail(ErrorCode::kCorruption,
-                    fmt::format("{}/{}: missing, although a later file exists{}{}", path(),
-                                OffsetFileName(next->value), fill ? "" : "; ",
-                                fill ? "" : kAcceptDataLossHint));
-      }
+      if (missing > kMostMissing) return Fail(ErrorCode::kCorruption, say_missing(*next));
       for (; next->value < *offset; next = *next + file_size_) {
         lacking.push_back(*next);
         ++file_count_;
@@ -93,10 +92,15 @@ Result<void> CommitLog::FindFiles(Context& ctx, bool fill) {
     const CommitLogOffset begin = begin_ + i * file_size_;
     if (std::ranges::binary_search(std::span(lacking).first(missing), begin)) continue;
     const bool last = i + 1 == file_count_;
-    RMQ_TRY(CheckSize(ctx, begin, last || fill));
+    RMQ_TRY(CheckSize(ctx, begin, /*may_be_short=*/true));
     if (!last && found_end_ < begin + file_size_) lacking.push_back(begin);
   }
-  // Nothing else is wrong with any of them.
+  // Nothing else is wrong with any of them, so the hint is given only where filling helps.
+  if (!fill && missing > 0) {
+    return Fail(ErrorCode::kCorruption,
+                fmt::format("{}; {}", say_missing(lacking.front()), kAcceptDataLossHint));
+  }
+  if (!fill && !lacking.empty()) return CheckSize(ctx, lacking.front(), /*may_be_short=*/false);
   for (const CommitLogOffset begin : lacking) RMQ_TRY(Fill(ctx, begin));
   // A process that was killed may have made the last one without syncing its name: STORE-5.
   if (!empty()) RMQ_TRY(Synced(directory_->Sync(ctx)));
@@ -116,7 +120,7 @@ Result<void> CommitLog::CheckSize(Context& ctx, CommitLogOffset begin, bool may_
                           size < expected ? "; " : "", size < expected ? kAcceptDataLossHint : ""));
 }
 
-// Nothing is ever written there: the zeros take no space.
+// The zeros take no space until a replica repairs them.
 Result<void> CommitLog::Fill(Context& ctx, CommitLogOffset begin) {
   RMQ_REACHED("store: a lost log file is replaced by zeros");
   const std::string name = OffsetFileName(begin.value);

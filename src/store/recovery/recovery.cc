@@ -21,6 +21,22 @@ namespace {
 // Java starts this much before the times of its checkpoint.
 constexpr int64_t kTimeMarginMs = 3000;
 
+// STORE-88, HA-18: a file that is short or missing is filled if its loss is accepted, or if a
+// replica has its bytes.
+Result<std::unique_ptr<CommitLog>> OpenLogAtStart(Context& ctx, runtime::FileSystem& files,
+                                                  const StoreOptions& options) {
+  const std::string path =
+      options.commit_log_path.empty() ? options.root + "/commitlog" : options.commit_log_path;
+  const int64_t file_size = options.commit_log_file_size;
+  auto log = CommitLog::Open(ctx, files, path, file_size, options.accept_data_loss);
+  const bool needs_filling =
+      !log.has_value() && log.error().message().ends_with(kAcceptDataLossHint);
+  if (!needs_filling || !options.may_cut_corrupt_end) return log;
+  RMQ_TRY(const bool has_replica, options.may_cut_corrupt_end(ctx));
+  if (!has_replica) return log;
+  return CommitLog::Open(ctx, files, path, file_size, /*fill=*/true);
+}
+
 }  // namespace
 
 Result<void> AcceptLossOfFile(const StoreState& state, const Error& why) {
@@ -104,10 +120,7 @@ Result<void> Recovery::Open(Context& ctx) {
             "{}: this start accepts the loss of acknowledged messages (acceptDataLoss)",
             options.root);
   }
-  const std::string log_path =
-      options.commit_log_path.empty() ? options.root + "/commitlog" : options.commit_log_path;
-  RMQ_TRY(state_.log, CommitLog::Open(ctx, files, log_path, options.commit_log_file_size,
-                                      options.accept_data_loss));
+  RMQ_TRY(state_.log, OpenLogAtStart(ctx, files, options));
   state_.checksum_files =
       std::make_unique<ChecksumFiles>(files, state_.runtime.log(), options.root + "/checksums");
   state_.queues = std::make_unique<ConsumeQueueStore>(
@@ -344,7 +357,13 @@ ScanOptions Recovery::scan_options() const {
 // damaged disk or a file that somebody has removed, and messages that were answered are gone.
 Result<void> Recovery::CheckPromises(Context& ctx) {
   RMQ_SOMETIMES("store: a log file was missing or short", !state_.log->filled().empty());
-  if (!state_.log->filled().empty()) return GoOnWithout(ctx, state_.log->filled());
+  if (!state_.log->filled().empty()) {
+    if (state_.options.accept_data_loss) return GoOnWithout(ctx, state_.log->filled());
+    // HA-18. The queues stay as they are, because the same bytes come back.
+    RMQ_LOG_EVENT(state_.runtime.log(), kWarn, "store", "store.file-lost",
+                  "{}; it is copied again from a replica", state_.log->filled());
+    RMQ_TRY(FindEnd(ctx, state_.log->min_offset()));
+  }
   if (promises() == nullptr) {
     // Java's says that there were messages, and the last file of a log never expires.
     if (!state_.log->empty() || !checkpoint_.has_value() || checkpoint_->physic_time.ms <= 0) {
