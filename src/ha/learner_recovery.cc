@@ -26,7 +26,8 @@ int64_t EndOfKnownCommits(const Node& node) {
 }  // namespace
 
 void LearnerRecovery::DescribeCommits(Reply& reply) const {
-  reply.committed = EndOfKnownCommits(node_);
+  // A master that is alone marks its whole epoch (HA-121), and commits only what it has synced.
+  reply.committed = std::min(EndOfKnownCommits(node_), node_.store.Stats().flushed_offset.value);
 }
 
 void LearnerRecovery::HearLearners(Context& ctx, const std::vector<raft::Peer>& others) {
