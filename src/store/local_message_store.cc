@@ -173,6 +173,7 @@ Result<void> LocalMessageStore::MarkCleanExit(Context& ctx) {
     Context patient = ctx.WithTimeout(kMostIndexingAtTheEnd);
     static_cast<void>(indexer_.CatchUp(patient));
   }
+  static_cast<void>(state_.log->RemoveExpired(ctx));  // RETAIN-11
   RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/true));
   RMQ_TRY(state_.directory->Remove(ctx, kAbortFile));
   return state_.directory->Sync(ctx);

@@ -640,6 +640,25 @@ SIM_TEST(Retention, RemovesWhatHasExpiredWhenAskedTo) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// RETAIN-11, seed 9110100017.
+SIM_TEST(Retention, ACleanStopFinishesTheDeletionOfALogFile) {
+  auto store = OpenStore(ctx, sim.runtime());
+  RetentionOptions options = Never();
+  options.reserved = hours(1);
+  store->SetRetention(options);
+  Fill(ctx, *store, 0, kMessages);
+  ctx.SleepFor(hours(2)).value();
+  runtime::Condition expires;
+  store->OnExpiry([&](const Expiry&) {
+    sim.disk().FailNthOperation(1);  // The stop comes before the next attempt.
+    expires.NotifyAll();
+  });
+  store->DeleteExpired();
+  expires.Wait(ctx).value();
+  store->Close(ctx).value();
+  EXPECT_FALSE(sim.disk().ReadFile("store/commitlog/00000000000000000000").has_value());
+}
+
 // RETAIN-7.
 SIM_TEST(Retention, SaysWhatGoesBeforeItGoes) {
   auto store = OpenStore(ctx, sim.runtime());
