@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "console/handlers.h"
+#include "runtime/executor.h"
 #include "runtime/replace_file.h"
 
 namespace rmq::console {
@@ -43,7 +44,8 @@ Reply SendPart(Call& call, std::string Recording::* part, http::Fields headers) 
 
 Result<void> Recordings::Open(Context& ctx, const std::string& path) {
   const auto text = runtime::ReadWholeFile(ctx, files_, path);
-  Result<Recording> recording = text.has_value() ? Recording::FromText(*text) : Fail(text.error());
+  Result<Recording> recording;
+  ctx.executor().Offload(ctx, [&] { recording = text.and_then(Recording::FromText); });
   if (!recording.has_value()) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("{}: {}", path, recording.error().message()));
