@@ -3,12 +3,13 @@
 // corrupt disk, a peer or an edited file might make false.
 //
 // Elsewhere it is a load and a branch that is not taken. The condition must have no effect: it may
-// not draw, log or suspend.
+// not draw, log or suspend. Its work does not count (base/work.h).
 #pragma once
 
 #include <atomic>
 
 #include "base/assert.h"
+#include "base/work.h"
 
 namespace rmq {
 
@@ -19,6 +20,6 @@ inline constinit std::atomic<bool> checks_sim_asserts = false;
 
 #define RMQ_SIM_ASSERT(...)                                                          \
   (__builtin_expect(::rmq::checks_sim_asserts.load(std::memory_order_relaxed), 0) && \
-           !(__VA_ARGS__)                                                            \
+           !(::rmq::UncountedWork(), (__VA_ARGS__))                                  \
        ? ::rmq::AssertionFailed(#__VA_ARGS__, __FILE__, __LINE__)                    \
        : static_cast<void>(0))

@@ -2,7 +2,7 @@ find_library(BOOST_CONTEXT_LIBRARY boost_context REQUIRED)
 rmq_library(NAME runtime
   SRCS context.cc dial.cc executor.cc fiber.cc file_system.cc gate.cc network.cc replace_file.cc
        acceptor.cc secure_network.cc connection_limiter.cc
-       preamble.cc preamble_listener.cc rewound_stream.cc background_turns.cc
+       preamble.cc preamble_listener.cc rewound_stream.cc background_queue.cc
   DEPS rmq::base PRIVATE ${BOOST_CONTEXT_LIBRARY})
 rmq_test(NAME runtime_test SRCS executor_test.cc preamble_test.cc DEPS rmq::sim)
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/buggify.h"
+#include "runtime/background_queue.h"
 #include "runtime/executor.h"
 #include "runtime/fiber.h"
 
@@ -70,6 +72,20 @@ Result<void> Context::Yield() {
   executor().Defer([&waiter] { waiter.Wake(); });
   waiter.WaitForWake();
   return Check();
+}
+
+Result<void> Context::Pace(int64_t rows) {
+  Spend(rows);
+  return executor().is_step_spent() || RMQ_BUGGIFY("runtime: a step ends early") ? AwaitTurn()
+                                                                                 : Check();
+}
+
+void Context::Spend(int64_t rows) const {
+  executor().Spend(rows);
+}
+
+Result<void> Context::AwaitTurn() {
+  return executor().background().Await(*this);
 }
 
 Result<void> Context::SleepFor(nanoseconds duration) {

@@ -42,6 +42,15 @@ class Context : public ListNode {
   Result<void> Check() const;
   // Lets everything that is ready run first.
   Result<void> Yield();
+  // Long work calls this between its pieces, with the rows of a table that it has handled since the
+  // last call. Once the step has handled enough, it waits as AwaitTurn does. It fails as Check
+  // does.
+  Result<void> Pace(int64_t rows = 1);
+  // Adds rows to the step without suspending. The next Pace acts on them.
+  void Spend(int64_t rows) const;
+  // Waits in the executor's background queue: until the fibers before it have had their steps, the
+  // sockets were looked at, and nothing else is ready to run.
+  Result<void> AwaitTurn();
   // Fails with kCancelled, or with kDeadlineExceeded at the Context's own deadline.
   Result<void> SleepFor(nanoseconds duration);
   Result<void> SleepUntil(Tick when);

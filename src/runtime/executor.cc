@@ -1,13 +1,17 @@
 #include "runtime/executor.h"
 
 #include "base/assert.h"
+#include "runtime/background_queue.h"
 #include "runtime/context.h"
 #include "runtime/gate.h"
 
 namespace rmq::runtime {
 
 Executor::Executor(Driver& driver, StackPool& stacks, std::string name)
-    : driver_(driver), stacks_(stacks), name_(std::move(name)) {}
+    : driver_(driver),
+      stacks_(stacks),
+      name_(std::move(name)),
+      background_(std::make_unique<BackgroundQueue>()) {}
 
 Executor::~Executor() {
   RMQ_ASSERT(fiber_count_ == 0 || dead_);
@@ -74,11 +78,25 @@ void Executor::RunReady(size_t index) {
   } else {
     ready_.erase(ready_.begin() + static_cast<ptrdiff_t>(index));
   }
+  ++step_number_;
+  spent_rows_ = 0;
   if (entry.fiber != nullptr) {
+    step_name_ = entry.fiber->name();
     RunFiber(*entry.fiber);
   } else {
+    step_name_ = "callback";
     entry.function();
   }
+}
+
+bool Executor::NoteStepTime(nanoseconds time) {
+  if (time > step_times_.longest) {
+    step_times_.longest = time;
+    step_times_.longest_name = step_name_;
+  }
+  if (time <= StepTimes::kLongStep) return false;
+  ++step_times_.long_count;
+  return true;
 }
 
 void Executor::RunFiber(Fiber& fiber) {

@@ -18,11 +18,13 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "base/unique_function.h"
+#include "base/work.h"
 #include "runtime/fiber.h"
 #include "runtime/timer_heap.h"
 
 namespace rmq::runtime {
 
+class BackgroundQueue;
 class Timer;
 
 // What differs between the worlds. One per executor; outlives it.
@@ -41,8 +43,21 @@ class Driver {
   virtual void Offload(UniqueFunction<void()> work, UniqueFunction<void()> done) = 0;
 };
 
+// How long the steps of an executor have taken, in CPU time. A simulation measures nothing.
+struct StepTimes {
+  // The executor serves nothing else during a step, so a longer one is logged.
+  static constexpr milliseconds kLongStep{100};
+
+  int64_t long_count = 0;
+  nanoseconds longest{};
+  std::string_view longest_name;
+};
+
 class Executor {
  public:
+  // Long work gives way after this many rows of a table, which take less than a millisecond.
+  static constexpr int64_t kRowsOfAStep = 2048;
+
   // `name` is unique within the process.
   Executor(Driver& driver, StackPool& stacks, std::string name);
   ~Executor();  // REQUIRES: no fiber is left, or Kill() was called
@@ -71,7 +86,19 @@ class Executor {
   // Context says, since `work` usually refers to the caller's stack.
   void Offload(Context& ctx, UniqueFunction<void()> work);
 
+  // A step is the run of one entry of the run queue. This is the number of the present one.
+  uint64_t step_number() const { return step_number_; }
+  // The name of its fiber, unless NameStep has given it another.
+  std::string_view step_name() const { return step_name_; }
+  // `name` has static storage.
+  void NameStep(std::string_view name) { step_name_ = name; }
+  const StepTimes& step_times() const { return step_times_; }
+
   // --- for drivers ---
+  // The last step has taken this long. True: that is a long step.
+  bool NoteStepTime(nanoseconds time);
+  // With a small number, small tables take several steps.
+  void set_rows_of_a_step(int64_t rows) { rows_of_a_step_ = rows; }
   size_t ready_count() const { return ready_.size(); }
   // Runs one entry of the run queue; 0 is the oldest. REQUIRES: index < ready_count().
   void RunReady(size_t index);
@@ -91,6 +118,12 @@ class Executor {
   bool dead() const { return dead_; }
 
   // --- for Context, Waiter and Timer ---
+  void Spend(int64_t rows) {
+    spent_rows_ += rows;
+    CountWork(rows);
+  }
+  bool is_step_spent() const { return spent_rows_ >= rows_of_a_step_; }
+  BackgroundQueue& background() { return *background_; }
   void MakeReady(Fiber& fiber);
   void ArmTimer(TimerNode& node, Tick when);
   void DisarmTimer(TimerNode& node);
@@ -116,6 +149,12 @@ class Executor {
   size_t fiber_count_ = 0;
   uint64_t last_number_ = 0;
   bool dead_ = false;
+  const std::unique_ptr<BackgroundQueue> background_;
+  uint64_t step_number_ = 0;
+  std::string_view step_name_;
+  int64_t spent_rows_ = 0;  // in the present step
+  int64_t rows_of_a_step_ = kRowsOfAStep;
+  StepTimes step_times_;
 };
 
 // A function called once at a point in time, without a fiber: for things that exist in thousands.

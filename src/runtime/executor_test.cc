@@ -9,14 +9,15 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <stdexcept>
 
 #include "base/hash.h"
-#include "runtime/background_turns.h"
 #include "runtime/channel.h"
 #include "runtime/context.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
+#include "runtime/steps.h"
 #include "runtime/timer_heap.h"
 
 namespace rmq::runtime {
@@ -97,12 +98,12 @@ TEST_F(ExecutorTest, ASleepForNoTimeLetsOthersRun) {
   EXPECT_THAT(said_, ElementsAre("a", "b", "a", "b"));
 }
 
-class BackgroundTurnsTest : public ExecutorTest {
+class BackgroundQueueTest : public ExecutorTest {
  protected:
   void SpawnLongSteps(const char* name) {
     Spawn(gate_, [this, name](Context& ctx) {
       for (int step = 0; step < 2; ++step) {
-        EXPECT_TRUE(turns_.Await(ctx).has_value());
+        EXPECT_TRUE(ctx.AwaitTurn().has_value());
         Say(name);
       }
     });
@@ -114,11 +115,10 @@ class BackgroundTurnsTest : public ExecutorTest {
     });
   }
 
-  BackgroundTurns turns_;
   Gate gate_;
 };
 
-TEST_F(BackgroundTurnsTest, ARequestPassesBeforeTheLongStepsWhichAlternate) {
+TEST_F(BackgroundQueueTest, ARequestPassesBeforeTheLongStepsWhichAlternate) {
   SpawnLongSteps("a");
   SpawnLongSteps("b");
   SpawnRequest(/*passes=*/5);
@@ -126,11 +126,26 @@ TEST_F(BackgroundTurnsTest, ARequestPassesBeforeTheLongStepsWhichAlternate) {
   EXPECT_THAT(said_, ElementsAre("request", "a", "b", "a", "b"));
 }
 
-TEST_F(BackgroundTurnsTest, AnExecutorThatIsNeverIdleStillGrantsTurns) {
+TEST_F(BackgroundQueueTest, AnExecutorThatIsNeverIdleStillGrantsTurns) {
   SpawnLongSteps("a");
   SpawnRequest(/*passes=*/100);
   Run();
   EXPECT_THAT(said_, ElementsAre("a", "a", "request"));
+}
+
+// STEP-2. The second fiber runs between two steps of the first.
+TEST_F(BackgroundQueueTest, ALoopInStepsGoesOnAfterItsRowsHaveChanged) {
+  std::map<std::string, int> rows = {{"a", 0}, {"b", 0}, {"c", 0}, {"e", 0}};
+  executor_.set_rows_of_a_step(2);
+  Spawn(gate_, [&](Context& ctx) {
+    EXPECT_TRUE(ForEachInSteps(ctx, rows, [&](const std::string& key, int) { Say(key); }));
+  });
+  Spawn(gate_, [&](Context&) {
+    Say("change");
+    rows = {{"a", 0}, {"d", 0}, {"e", 0}};
+  });
+  Run();
+  EXPECT_THAT(said_, ElementsAre("a", "b", "change", "d", "e"));
 }
 
 TEST_F(ExecutorTest, ADeadlineEndsAWaitAndOnlyItsOwn) {

@@ -30,6 +30,7 @@ inline constexpr auto kLogEventIds = std::to_array<std::string_view>({
     "ha.settings-differ",
     "ha.site-takes-over",
     "ha.store-went-back",
+    "runtime.long-step",
     "store.append-failed",
     "store.checksummed-copy-rewritten",
     "store.disk-full",

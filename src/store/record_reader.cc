@@ -55,7 +55,7 @@ Result<void> RecordReader::Load(Context* ctx, CommitLogOffset at, size_t size, B
   }
   RMQ_SIM_ASSERT(block.Holds(at, size));
   // STORE-112. The block is there even if `ctx` ends meanwhile.
-  if (std::min(wanted, std::ssize(block.bytes)) >= kLongStepBytes) std::ignore = turns_.Await(*ctx);
+  if (std::min(wanted, std::ssize(block.bytes)) >= kLongStepBytes) std::ignore = ctx->AwaitTurn();
   return {};
 }
 

@@ -7,7 +7,6 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "runtime/background_turns.h"
 #include "store/store_state.h"
 
 namespace rmq::store {
@@ -56,8 +55,7 @@ class RecordReader {
   void Share(const Block& block);
 
   StoreState& state_;
-  runtime::BackgroundTurns turns_;  // of the readers of large blocks
-  std::deque<Block> shared_;        // the newest first
+  std::deque<Block> shared_;  // the newest first
   size_t shared_bytes_ = 0;
   uint64_t shared_in_ = 0;  // the HotTail::resets() of their time
 };

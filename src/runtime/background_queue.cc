@@ -1,10 +1,10 @@
-#include "runtime/background_turns.h"
+#include "runtime/background_queue.h"
 
 #include "runtime/executor.h"
 
 namespace rmq::runtime {
 
-Result<void> BackgroundTurns::Await(Context& ctx) {
+Result<void> BackgroundQueue::Await(Context& ctx) {
   RMQ_TRY(const Mutex::Guard is_next, next_.Lock(ctx));
   Executor& executor = ctx.executor();
   // A post passes through the driver, which looks at the sockets meanwhile. So the requests that
