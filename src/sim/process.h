@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -41,6 +42,14 @@ class ProcessObserver {
   virtual void ProcessReturned(Process& process) = 0;
 };
 
+// STEP-3: how much work a step of a process may do, in the units of base/work.h.
+struct StepBound {
+  int64_t most_work = 100'000;  // about 50 ms
+  int64_t rows_of_a_step = runtime::Executor::kRowsOfAStep;
+  // Is called after a step that has done more. Empty: such a step fails like an assertion.
+  std::function<void(std::string_view step, int64_t work)> exceeded;
+};
+
 class Process final : public FileSystemHost {
  public:
   struct Identity {
@@ -72,6 +81,9 @@ class Process final : public FileSystemHost {
   bool disposed() const { return disposed_; }
   int64_t cpu_factor() const { return faulty() ? cpu_factor_ : 0; }
   void set_cpu_factor(int64_t factor) { cpu_factor_ = factor; }
+  // It does not apply to the test process.
+  const StepBound& step_bound() const { return step_bound_; }
+  void set_step_bound(StepBound bound) { step_bound_ = std::move(bound); }
 
   // The monotonic clock of the process.
   Tick Now() const;
@@ -120,6 +132,7 @@ class Process final : public FileSystemHost {
   const Tick started_;
   nanoseconds stopped_{0};  // how long the monotonic clock has stood still
   int64_t cpu_factor_ = 1;
+  StepBound step_bound_;
   bool alive_ = true;
   bool main_returned_ = false;
   bool disposed_ = false;

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/work.h"
 #include "sim/process.h"
 #include "sim/scheduler.h"
 
@@ -103,10 +104,25 @@ void SimExecutor::Offload(UniqueFunction<void()> work, UniqueFunction<void()> do
 void SimExecutor::BeginStep() {
   listed_ = false;
   running_ = true;
+  work_ = 0;
+  executor_.set_rows_of_a_step(process_.step_bound().rows_of_a_step);
+  if (process_.faulty()) work_of_step.store(&work_, std::memory_order_relaxed);
+}
+
+// STEP-3.
+void SimExecutor::CheckWork() const {
+  const StepBound& bound = process_.step_bound();
+  if (work_ <= bound.most_work) return;
+  if (bound.exceeded) return bound.exceeded(executor_.step_name(), work_);
+  const std::string what = fmt::format("the step \"{}\" of {} has handled {} rows without a pause",
+                                       executor_.step_name(), process_.full_name(), work_);
+  AssertionFailed(what.c_str(), __FILE__, __LINE__);
 }
 
 nanoseconds SimExecutor::EndStep(nanoseconds step_cost) {
   running_ = false;
+  work_of_step.store(nullptr, std::memory_order_relaxed);
+  CheckWork();
   process_.AfterStep();
   if (!process_.alive()) return nanoseconds(0);
   const int64_t factor = process_.cpu_factor();

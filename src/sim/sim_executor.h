@@ -53,6 +53,7 @@ class SimExecutor final : public runtime::Driver {
   void BecomeRunnable();
   void TimerDue();
   void StepPaid();
+  void CheckWork() const;
   Tick KeepOrder(Tick arrival);
 
   Process& process_;
@@ -61,6 +62,7 @@ class SimExecutor final : public runtime::Driver {
   bool listed_ = false;  // in the scheduler's run list
   bool running_ = false;
   bool busy_ = false;  // a slow process: its last step isn't over
+  int64_t work_ = 0;   // of the present step
   Tick armed_ = kNever;
   Event* timer_ = nullptr;
   std::vector<Sender> senders_;

@@ -36,6 +36,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/work.h"
 #include "wire/json.h"
 #include "wire/language_code.h"
 
@@ -87,6 +88,7 @@ std::string ToJson(const T& value, JsonStyle style = {}) {
   std::string text;
   JsonWriter writer(text, style);
   WriteJson(writer, value);
+  CountWorkOfText(text.size());
   return text;
 }
 

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "base/parse_integer.h"
+#include "base/work.h"
 #include "wire/from_chars.h"
 #include "wire/json.h"
 #include "wire/json_cursor.h"
@@ -218,6 +219,7 @@ class JsonParser {
 Result<JsonDocument> ParseJson(std::string_view text, JsonLimits limits) {
   JsonDocument document;
   if (text.size() > UINT32_MAX) return Fail(ErrorCode::kCorruption, "json: too large");
+  CountWorkOfText(text.size());
   RMQ_TRY(JsonParser(text, limits, document).Parse());
   return document;
 }
