@@ -189,6 +189,11 @@ Result<std::string> Exporter::Scrape(Context& ctx, bool gzip) {
   page->Gauge("rocketmq_build_info", "1, with the version of the server.")
       .Add(1, Labels({{"version", kVersion}}));
   MeasureCertificate(runtime_.network(), *page);
+  const runtime::StepTimes& steps = runtime_.executor().step_times();
+  page->Counter("rocketmq_long_steps_total", "Steps of the main thread over 100 ms of CPU.")
+      .Add(steps.long_count);
+  page->Gauge("rocketmq_longest_step_seconds", "The CPU time of its longest step since the start.")
+      .AddSeconds(steps.longest);
   RMQ_TRY(source_.Measure(ctx, *page));
   Result<std::string> text;
   ctx.executor().Offload(ctx, [&] {

@@ -19,6 +19,7 @@
 #include "real/disk_ring.h"
 #include "real/system_clock.h"
 #include "real/worker_pool.h"
+#include "runtime/log_event.h"
 
 namespace rmq::real {
 namespace {
@@ -157,13 +158,25 @@ void EventLoop::Turn() {
   }
 }
 
-// It does not read the clock for `until`, because most entries do that anyway.
+// The end of one step is the time of the next, so measuring adds no reading of the clock to a step
+// that asks for the time.
 void EventLoop::RunBatch(size_t limit, Tick until) {
-  for (size_t i = 0; i < limit && now_ < until && executor_->ready_count() > 0; ++i) {
-    now_is_fresh_ = false;
+  for (size_t i = 0; i < limit && executor_->ready_count() > 0; ++i) {
+    const Tick began = Now();
+    if (began >= until) break;
     executor_->RunReady(0);
+    NoteStep(FreshNow() - began);
   }
   now_is_fresh_ = false;
+}
+
+// STEP-4.
+void EventLoop::NoteStep(nanoseconds elapsed) {
+  const std::optional<nanoseconds> used = step_timer_.Measure(elapsed);
+  if (!used.has_value() || !executor_->NoteStepTime(*used) || options_.log == nullptr) return;
+  RMQ_LOG_EVENT(*options_.log, kWarn, "runtime", "runtime.long-step",
+                "the step \"{}\" took {} ms of CPU, in which the thread {} served nothing else",
+                executor_->step_name(), *used / milliseconds(1), executor_->name());
 }
 
 void EventLoop::WaitForEvents() {

@@ -14,8 +14,10 @@
 
 #include "base/result.h"
 #include "base/unique_function.h"
+#include "real/step_timer.h"
 #include "real/worker_pool.h"
 #include "runtime/executor.h"
+#include "runtime/log.h"
 
 namespace rmq::real {
 
@@ -38,6 +40,7 @@ class EventLoop final : public runtime::Driver {
     std::string name;
     int64_t start_ns = 0;  // where Now() counts from
     bool use_ring = false;
+    runtime::Log* log = nullptr;  // for long steps; it outlives the loop
   };
   // kResourceExhausted: no descriptors for the reactor. `pools` outlive it.
   static Result<std::unique_ptr<EventLoop>> Create(Options options, WorkerPools& pools);
@@ -86,6 +89,7 @@ class EventLoop final : public runtime::Driver {
   void RunBatch(size_t limit, Tick until);
   void WaitForEvents();
   bool PrepareToSleep();
+  void NoteStep(nanoseconds elapsed);
 
   const Options options_;
   WorkerPools& pools_;
@@ -98,6 +102,7 @@ class EventLoop final : public runtime::Driver {
   Tick armed_ = kNever;
   mutable Tick now_;
   mutable bool now_is_fresh_ = false;
+  StepTimer step_timer_;
 
   std::mutex mutex_;  // of the next four
   std::vector<UniqueFunction<void()>> posted_;

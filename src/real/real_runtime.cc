@@ -89,7 +89,8 @@ struct RealRuntime::Parts {
         files(pools->disk, options.writes_off_loop) {}
 
   EventLoop::Options LoopOptions(std::string_view name) const {
-    return {.name = std::string(name), .start_ns = start_ns, .use_ring = use_ring};
+    return {
+        .name = std::string(name), .start_ns = start_ns, .use_ring = use_ring, .log = log.get()};
   }
 
   const RealOptions options;

@@ -36,6 +36,7 @@
 #include <thread>
 
 #include "real/real_file.h"
+#include "real/system_clock.h"
 #include "real/system_error.h"
 #include "real/system_random.h"
 #include "runtime/replace_file.h"
@@ -205,6 +206,24 @@ TEST(RealRuntime, WritesLogLinesWithTimeLevelAndArea) {
   EXPECT_THAT(lines, ElementsAre(MatchesRegex("[0-9]{4}-[0-9]{2}-[0-9]{2} "
                                               "[0-9]{2}:[0-9]{2}:[0-9]{2}[.][0-9]{3}[-+][0-9:]{5} "
                                               "WARN store recovered 7 bytes")));
+}
+
+// STEP-4. The test uses up CPU time, and does not wait for the clock.
+TEST(RealRuntime, LogsAndCountsALongStep) {
+  std::vector<std::string> lines;
+  RealOptions options;
+  options.log_sink = [&](std::string_view line) { lines.emplace_back(line); };
+  options.log_level = runtime::LogLevel::kWarn;
+  RunWith(std::move(options), [](Context& ctx, Runtime& /*world*/) {
+    ctx.executor().NameStep("busy");
+    const nanoseconds until = ThreadCpuTime() + milliseconds(110);
+    while (ThreadCpuTime() < until) {
+    }
+    ctx.Yield().value();
+    EXPECT_EQ(ctx.executor().step_times().long_count, 1);
+    EXPECT_GE(ctx.executor().step_times().longest, milliseconds(110));
+  });
+  EXPECT_THAT(lines, ElementsAre(MatchesRegex(".* \"busy\" took [0-9]+ ms .*runtime.long-step.*")));
 }
 
 TEST(RealRuntime, AppendsToItsLogFile) {

@@ -18,6 +18,12 @@ int64_t Read(clockid_t clock) {
 int64_t MonotonicNanoseconds() {
   return Read(CLOCK_MONOTONIC);
 }
+nanoseconds ThreadCpuTime() {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return seconds(used.tv_sec) + nanoseconds(used.tv_nsec);
+}
+
 Tick MonotonicNow(int64_t start_ns) {
   return Tick{Read(CLOCK_MONOTONIC) - start_ns};
 }

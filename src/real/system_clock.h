@@ -8,6 +8,8 @@ namespace rmq::real {
 // CLOCK_MONOTONIC since `start_ns`.
 Tick MonotonicNow(int64_t start_ns);
 int64_t MonotonicNanoseconds();
+// The CPU time that the calling thread has used.
+nanoseconds ThreadCpuTime();
 
 class SystemClock final : public runtime::PreciseClock {
  public:

@@ -109,6 +109,7 @@ void Dispatcher::Dispatch(const std::shared_ptr<Connection>& connection,
         request.Refuse(ResponseCode::kRequestCodeNotSupported, WhyNotServed(request)));
   }
   if (const auto* quick = std::get_if<QuickHandler>(&entry->handler)) {
+    runtime_.executor().NameStep(wire::RequestCodeName(request.code()));
     return Finish(request, (*quick)(request));
   }
   (void)InFiber(std::move(request), options_.timeout,
