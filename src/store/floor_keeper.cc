@@ -30,11 +30,10 @@ void FloorKeeper::Run(Context& ctx) {
 Result<void> FloorKeeper::Settle(Context& ctx) {
   RMQ_TRY(const auto settling, settling_.Lock(ctx));
   Result<void> outcome;
-  size_t count = 0;
   for (const std::string& topic : state_.floors.TakeUnsettled()) {
     // A replica's snapshot may have a floor before its log has the messages below it.
     const bool is_ahead = state_.floors.Of(topic) > state_.positions.readable();
-    Result<void> settled = ++count % kQueuesSettledAtATime == 0 ? ctx.Yield() : Result<void>();
+    Result<void> settled = ctx.Pace();
     if (settled.has_value()) settled = SettleTopic(ctx, topic);
     if (is_ahead || !settled.has_value()) state_.floors.MarkUnsettled(topic);
     if (!settled.has_value()) outcome = std::move(settled);
@@ -54,7 +53,7 @@ Result<void> FloorKeeper::SettleTopic(Context& ctx, const std::string& topic) {
     if (queues.empty()) return {};
     for (const auto& queue : queues) RMQ_TRY(SettleQueue(ctx, queue));
     after = queues.back()->topic();
-    RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.AwaitTurn());
   }
 }
 

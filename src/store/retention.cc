@@ -243,7 +243,7 @@ Result<void> Retention::CleanDerived(Context& ctx) {
       if (!removed.has_value() && failure.has_value()) failure = std::move(removed);
     }
     // The pauses of many queues would hold up the deletion of the next log file.
-    RMQ_TRY(state_.disk.Plan().is_short ? ctx.Yield()
+    RMQ_TRY(state_.disk.Plan().is_short ? ctx.Pace()
                                         : ctx.SleepFor(state_.retention.pause_between_queues));
   }
   if (state_.index != nullptr) {

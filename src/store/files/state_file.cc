@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/marks.h"
+#include "runtime/executor.h"
 #include "runtime/log_event.h"
 #include "runtime/remove_file.h"
 #include "runtime/replace_file.h"
@@ -31,12 +32,22 @@ std::string TwinHeader(std::string_view contents) {
   return fmt::format("rmq-twin-1 {:08x}\n", wire::Crc32(AsBytes(contents)));
 }
 
+// That of a large file is made beside the executor.
+std::string MakeTwin(Context& ctx, std::string_view contents) {
+  constexpr size_t kLargeFile = 1 << 20;
+  if (contents.size() < kLargeFile) return TwinOf(contents);
+  std::string twin;
+  ctx.executor().Offload(ctx, [&] { twin = TwinOf(contents); });
+  return twin;
+}
+
 // STATE-2. The twin is written last, so the file is never the newer one.
 Result<void> WriteWithTwin(Context& ctx, runtime::Directory& directory, std::string_view name,
                            std::string_view contents, OldFile old) {
   RMQ_TRY(runtime::WriteReplacement(ctx, directory, name, contents, name));
   const std::string twin = TwinName(name);
-  Result<void> has_twin = runtime::WriteReplacement(ctx, directory, twin, TwinOf(contents), name);
+  Result<void> has_twin =
+      runtime::WriteReplacement(ctx, directory, twin, MakeTwin(ctx, contents), name);
   if (!has_twin.has_value()) {
     if (has_twin.error().code() != ErrorCode::kNoSpace) return has_twin;
     // STATE-7.

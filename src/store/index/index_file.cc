@@ -24,8 +24,7 @@ constexpr uint64_t kSlotSize = 4;
 constexpr uint64_t kEntrySize = 20;
 constexpr uint32_t kMostPageEntries = 256;
 constexpr uint32_t kFewestEntryPages = 4;
-// Entries of one search before others get their turn.
-constexpr size_t kEntriesAtATime = 1000;
+
 // Slices of one gather write; POSIX guarantees 16, everybody has 1024.
 constexpr size_t kMaxSlices = 256;
 
@@ -293,9 +292,9 @@ Result<void> IndexFile::Find(Context& ctx, uint32_t hash, WallTime begin, WallTi
   RMQ_TRY(const SlotPage* page, PageOf(ctx, slot));
   uint32_t number = Known(page->slots[slot % kSlotsPerPage]);
   EntryPage last_read;
-  for (size_t seen = 1; number != 0 && found.size() < limit; ++seen) {
+  while (number != 0 && found.size() < limit) {
     // All messages of a topic may have the same key, and those in the time window be the oldest.
-    if (seen % kEntriesAtATime == 0) RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.Pace());
     RMQ_TRY(const Entry entry, ReadEntry(ctx, number, last_read));
     const int64_t stored_ms = StoredAt(number, entry.seconds).ms;
     // An entry knows its time to the second only; whoever reads the message compares exactly.

@@ -13,7 +13,7 @@ namespace rmq::store {
 namespace {
 
 constexpr int64_t kChunkSize = 256 << 10;
-constexpr int64_t kBytesAtATime = 16 << 20;
+constexpr int64_t kBytesAtATime = 2 << 20;
 constexpr int64_t kSectorSize = 512;
 constexpr int64_t kZerosBehindACut = 8;
 // Enough to read every size field but those behind the body: IPv6 hosts.
@@ -69,7 +69,7 @@ Result<Slice> LogScanner::Fetch(Context& ctx, size_t size) {
   fetched_bytes_ += wanted;
   if (fetched_bytes_ >= kBytesAtATime) {
     fetched_bytes_ = 0;
-    RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.AwaitTurn());
   }
   buffer_.resize(static_cast<size_t>(wanted));
   buffer_begin_ = position_;

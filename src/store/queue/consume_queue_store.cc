@@ -13,8 +13,6 @@
 namespace rmq::store {
 namespace {
 
-// So many queues are looked at before other fibers get their turn.
-constexpr size_t kQueuesAtATime = 1000;
 // How long the search for a front waits for repairs, while checkpoints wait for the search.
 constexpr seconds kRepairWaitUnderLock{2};
 
@@ -257,10 +255,9 @@ Result<std::vector<ConsumeQueueStore::Front>> ConsumeQueueStore::FindFronts(
     const bool known = queue->front() >= log_begin || queue->min() == queue->max();
     if (!known) queues.push_back(queue);
   });
-  size_t looked_at = 0;
   const Tick repair_deadline = ctx.Now() + kRepairWaitUnderLock;
   for (const QueueRef& queue : queues) {
-    if (++looked_at % kQueuesAtATime == 0) RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.Pace());
     if (queue->removed) continue;
     // Behind its last message there is nothing to look for.
     if (queue->last_offset().value > 0 && queue->last_offset() <= log_begin) {
