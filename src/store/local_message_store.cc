@@ -9,6 +9,7 @@
 #include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
+#include "base/work.h"
 #include "runtime/channel.h"
 #include "runtime/log_event.h"
 #include "runtime/replace_file.h"
@@ -279,6 +280,7 @@ Result<GetResult> LocalMessageStore::TryGet(const GetRequest& request) {
 }
 
 Result<GetResult> LocalMessageStore::Counted(const GetRequest& request, Result<GetResult> result) {
+  if (result.has_value()) CountWork(1 + result->message_count);
   if (!result.has_value() || request.topic == kMetadataTopic) return result;
   const bool found = result->status == GetStatus::kFound;
   ++(found ? state_.counters.get_found_count : state_.counters.get_missed_count);
@@ -293,6 +295,7 @@ bool LocalMessageStore::IsHidden(const wire::StoredMessage& message) const {
 
 Result<Bytes> LocalMessageStore::MessageAt(Context& ctx, CommitLogOffset offset) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a read of one message is slow");
+  CountWork(1);
   RMQ_TRY(Bytes record, reader_.MessageAt(ctx, offset));
   const auto message = wire::DecodeStoredMessage(record.view());
   if (offset >= state_.positions.committed() ||
@@ -337,6 +340,7 @@ std::optional<QueueOffset> LocalMessageStore::MaxOffset(std::string_view topic,
 Result<ConsumeQueueUnit> LocalMessageStore::UnitAt(Context& ctx, std::string_view topic,
                                                    int32_t queue_id, QueueOffset offset) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a read of a queue entry is slow");
+  CountWork(1);
   return reader_.UnitAt(ctx, topic, queue_id, offset);
 }
 

@@ -50,6 +50,11 @@ class LocalMessageStore final : public MessageStore {
   std::optional<QueueOffset> MaxOffset(std::string_view topic, int32_t queue_id) const override;
   Result<ConsumeQueueUnit> UnitAt(Context& ctx, std::string_view topic, int32_t queue_id,
                                   QueueOffset offset) override;
+  Result<std::vector<ConsumeQueueUnit>> UnitsFrom(Context& ctx, std::string_view topic,
+                                                  int32_t queue_id, QueueOffset from,
+                                                  size_t count) override {
+    return reader_.UnitsFrom(ctx, topic, queue_id, from, count);
+  }
   bool InMemory(CommitLogOffset offset) const override { return state_.InMemory(offset); }
   CommitLogOffset MinCommitLogOffset() const override { return state_.log->min_offset(); }
   CommitLogOffset MaxCommitLogOffset() const override { return state_.positions.readable(); }

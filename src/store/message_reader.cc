@@ -483,14 +483,18 @@ Result<Bytes> MessageReader::MessageAt(Context& ctx, CommitLogOffset offset) {
   return damaged("a field or the body CRC of the message is wrong");
 }
 
-Result<ConsumeQueueUnit> MessageReader::UnitAt(Context& ctx, std::string_view topic,
-                                               int32_t queue_id, QueueOffset offset) {
+Result<std::vector<ConsumeQueueUnit>> MessageReader::UnitsFrom(Context& ctx, std::string_view topic,
+                                                               int32_t queue_id, QueueOffset from,
+                                                               size_t count) {
   RMQ_TRY(state_.CheckUsable());
   const ConsumeQueueStore::QueueRef queue = state_.FindReadable(topic, queue_id);
-  std::vector<ConsumeQueueUnit> units;
-  if (queue != nullptr && offset >= state_.floors.MinOf(*queue) && offset < queue->max()) {
-    RMQ_TRY(units, ReadRepairedUnits(ctx, queue, offset, 1));
-  }
+  if (queue == nullptr || from < state_.floors.MinOf(*queue) || from >= queue->max()) return {};
+  return ReadRepairedUnits(ctx, queue, from, count);
+}
+
+Result<ConsumeQueueUnit> MessageReader::UnitAt(Context& ctx, std::string_view topic,
+                                               int32_t queue_id, QueueOffset offset) {
+  RMQ_TRY(const std::vector<ConsumeQueueUnit> units, UnitsFrom(ctx, topic, queue_id, offset, 1));
   if (units.empty() || units[0].hole()) {
     return Fail(ErrorCode::kNotFound,
                 fmt::format("{} queue {} has no message {}", topic, queue_id, offset.value));

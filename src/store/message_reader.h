@@ -31,6 +31,8 @@ class MessageReader {
   Result<Bytes> MessageAt(Context& ctx, CommitLogOffset offset);
   Result<ConsumeQueueUnit> UnitAt(Context& ctx, std::string_view topic, int32_t queue_id,
                                   QueueOffset offset);
+  Result<std::vector<ConsumeQueueUnit>> UnitsFrom(Context& ctx, std::string_view topic,
+                                                  int32_t queue_id, QueueOffset from, size_t count);
   Result<WallTime> StoreTimeOf(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                QueueOffset offset);
   Result<QueueOffset> OffsetByTime(Context& ctx, std::string_view topic, int32_t queue_id,

@@ -241,6 +241,11 @@ class MessageStore {
   // At a hole it first waits while a replica may still bring the message back (HA-15).
   virtual Result<ConsumeQueueUnit> UnitAt(Context& ctx, std::string_view topic, int32_t queue_id,
                                           QueueOffset offset) = 0;
+  // The same for the first `count` entries from `from` on, holes included. It returns fewer at the
+  // end of the queue, and none if `from` is outside of [min, max).
+  virtual Result<std::vector<ConsumeQueueUnit>> UnitsFrom(Context& ctx, std::string_view topic,
+                                                          int32_t queue_id, QueueOffset from,
+                                                          size_t count) = 0;
   // Whether what lies at `offset` is new enough to be in the page cache (STORE-31).
   virtual bool InMemory(CommitLogOffset offset) const = 0;
   virtual CommitLogOffset MinCommitLogOffset() const = 0;
