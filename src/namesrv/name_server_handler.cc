@@ -196,6 +196,9 @@ Answer NameServerHandler::RegisterBroker(Request& request) {
   Result<Registration> registration = ReadRegistration(request);
   RMQ_SOMETIMES("namesrv: a registration can't be read", !registration.has_value());
   if (!registration.has_value()) return Fail(registration.error());
+  if (registration->changes_since.has_value() && !routes_.CanTakeChanges(*registration)) {
+    return request.Refuse(ResponseCode::kQueryNotFound, "register all topics");
+  }
   registration->proves_responses = guard_.SenderProvesResponses(request.command());
   const BrokerAddress broker = registration->broker;
   const std::string name = registration->broker_name;
@@ -228,6 +231,9 @@ Answer NameServerHandler::RegisterBroker(Request& request) {
 
   wire::RemotingCommand response = request.OkWith(wire::RegisterBrokerResponseHeader{
       .ha_server_addr = registered->ha_address, .master_addr = registered->master_address});
+  if (request.command().language == wire::LanguageCode::kCpp) {
+    response.ext_fields.Set(wire::kTakesChangesField, true);
+  }
   // NS-19.
   const auto* order_topics = kv_.FindNamespace(kOrderTopics);
   if (config_.return_order_topic_config_to_broker && order_topics != nullptr) {
@@ -292,6 +298,10 @@ Result<Registration> NameServerHandler::ReadRegistration(const Request& request)
   if (header.heartbeat_timeout_millis.has_value()) {
     registration.heartbeat_timeout = milliseconds(
         std::clamp<int64_t>(*header.heartbeat_timeout_millis, 0, milliseconds(hours(24)).count()));
+  }
+  if (const auto since = request.command().ext_fields.Find(wire::kChangesSinceField)) {
+    RMQ_TRY(registration.changes_since, wire::FromJson<wire::DataVersion>(*since));
+    registration.has_all_topics = false;
   }
   if (const auto zone = request.command().ext_fields.Find(kZoneName))
     registration.zone_name = *zone;

@@ -81,6 +81,18 @@ std::string RouteTable::RivalMaster(const Registration& registration,
   return succeeds ? std::string() : master->second;
 }
 
+// NS-41. A slave that stands in for its master takes the write bit from all topics.
+bool RouteTable::CanTakeChanges(const Registration& registration) const {
+  const wire::DataVersion* known = FindDataVersion(registration.broker);
+  const auto group = groups_.find(registration.broker_name);
+  if (known == nullptr || *known != registration.changes_since || group == groups_.end())
+    return false;
+  const auto& members = group->second.broker_addrs;
+  const auto member = members.find(registration.broker_id);
+  return member != members.end() && member->second == registration.broker.address &&
+         (members.contains(kMasterId) || !registration.enable_acting_master.has_value());
+}
+
 Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   const BrokerAddress& broker = registration.broker;
   const int64_t id = registration.broker_id;
@@ -198,7 +210,8 @@ void RouteTable::TakeTopics(const Registration& registration, const BrokerData& 
   const bool changed = first || before == nullptr || *before != topics.data_version;
   // NS-28, NS-24.
   if ((changed && registration.has_all_topics && !stands_in) ||
-      (options_.delete_topic_with_registration && topics.topic_queue_mapping_info_map.empty())) {
+      (options_.delete_topic_with_registration && !registration.changes_since.has_value() &&
+       topics.topic_queue_mapping_info_map.empty())) {
     DeleteMissingTopics(registration.broker_name, topics.topic_config_table);
   }
   for (const auto& [topic, config] : topics.topic_config_table) {

@@ -47,6 +47,8 @@ struct Registration {
   milliseconds heartbeat_timeout{120'000};
   wire::TopicConfigAndMappingSerializeWrapper topics;
   bool has_all_topics = false;  // else `topics` may be a part of the broker's table (NS-28)
+  // NS-41: `topics` has only what has changed since the registration with this data version.
+  std::optional<wire::DataVersion> changes_since;
   std::optional<std::vector<std::string>> filter_servers;  // absent: those of before stay
   uint64_t connection_id = 0;
   bool proves_responses = false;  // ACCESS-57
@@ -100,6 +102,8 @@ class RouteTable {
   // kRejected: the registration of one topic of a broker that has not registered as a whole. A
   // registration under an id that another address holds with a newer state version is ignored.
   Result<Registered> Register(Registration registration, Tick now);
+  // False: the broker has to register all its topics instead.
+  [[nodiscard]] bool CanTakeChanges(const Registration& registration) const;
   // The broker lives, says connection `connection_id`. False: it is not registered.
   bool Heartbeat(const BrokerAddress& broker, uint64_t connection_id, Tick now);
   const wire::DataVersion* FindDataVersion(const BrokerAddress& broker) const;

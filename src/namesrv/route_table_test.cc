@@ -795,5 +795,21 @@ TEST_F(RouteTableTest, ASlaveThatBecomesTheMasterCanBeWritten) {
   EXPECT_EQ(PermOf("T"), kPermRead | kPermWrite);
 }
 
+// NS-41.
+TEST_F(RouteTableTest, TakesChangesOnlyAfterTheRegistrationThatTheyFollow) {
+  options_.delete_topic_with_registration = true;
+  Registration changes = WithVersion(Master(), 2);
+  changes.changes_since = Master().topics.data_version;
+  changes.topics.topic_config_table = {{"V", Topic("V")}};
+  EXPECT_FALSE(table_.CanTakeChanges(changes));
+  Register(Master());
+  ASSERT_TRUE(table_.CanTakeChanges(changes));
+
+  Register(changes);
+  for (const char* topic : {"T", "V"})
+    EXPECT_NE(table_.FindQueues(topic, "broker-a"), nullptr) << topic;
+  EXPECT_FALSE(table_.CanTakeChanges(changes));
+}
+
 }  // namespace
 }  // namespace rmq::namesrv

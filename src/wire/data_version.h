@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <string_view>
 
 #include "base/time.h"
 
@@ -30,5 +31,10 @@ struct DataVersion {
     v.Field("timestamp", timestamp);
   }
 };
+
+// NS-41. Our NameServers have the first field in their response to a registration. The second one
+// makes a registration one of changes, and has the data version that they follow, as JSON.
+inline constexpr std::string_view kTakesChangesField = "takesChanges";
+inline constexpr std::string_view kChangesSinceField = "changesSince";
 
 }  // namespace rmq::wire
