@@ -3,6 +3,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_call.h"
 #include "client/admin/admin_targets.h"
+#include "console/survey_pages.h"
 
 namespace rmq::console {
 namespace {
@@ -171,14 +172,11 @@ Result<Observation> Poller::AskNameServer(Context& ctx, const std::string& addre
 
 Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, Server& server) {
   const bool hurry = std::exchange(server.hurry, false);
-  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kGetBrokerRuntimeInfo);
-  request.ext_fields.Set(wire::kSurveyField, server.version.empty() ? "none" : server.version);
-  RMQ_TRY(const auto answer,
-          client::AskServer(ctx, client_, address, std::move(request), "status"));
+  RMQ_TRY(const auto answer, AskForSurvey(ctx, client_, address, server.version));
   Observation seen;
   if (answer.ext_fields.Find(wire::kSurveyField).has_value()) {
     server.apache.reset();
-    RMQ_TRY(seen.survey, wire::FromJson<wire::BrokerSurvey>(answer.body, client::kAdminJsonLimits));
+    RMQ_TRY(seen.survey, ReadSurvey(ctx, client_, address, answer));
   } else {
     RMQ_TRY(auto status, wire::FromJson<wire::KVTable>(answer.body));
     if (server.apache == nullptr)

@@ -194,6 +194,7 @@ struct SurveyedGroup {
 struct BrokerSurvey {
   std::string version;  // empty: made of the answers of a broker that has no surveys
   bool whole = true;    // false: what is not named is as it was
+  bool more = false;    // true: this is a page, and `version` asks for the next one
   int64_t now = 0;
   int64_t work = 0;  // queues that were looked at, and more for those that are sent (CONSOLE-3)
 
@@ -224,6 +225,7 @@ struct BrokerSurvey {
     v.Field("address", address);
     v.Field("id", id);
     v.Field("mode", mode);
+    v.Field("more", more);
     v.Field("term", term);
     v.Field("permission", permission);
     v.Field("status", status);
