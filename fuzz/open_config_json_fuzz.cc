@@ -28,8 +28,11 @@ struct Tables {
         metadata(sim.runtime(), config, *store, clients) {}
 
   std::string Text(Context& ctx) {
-    return wire::ToJson(metadata.topics().ToWire()) + wire::ToJson(metadata.groups().ToWire()) +
-           metadata.offsets().ToJson(ctx);
+    const auto rows = [&](const broker::StateMachine& table) {
+      std::string json = table.TakeSnapshot(ctx).value()({});
+      return json.substr(json.find(','));  // without the applied offset
+    };
+    return rows(metadata.topics()) + rows(metadata.groups()) + rows(metadata.offsets());
   }
 
   const broker::BrokerConfig config = ConfigOfStore();

@@ -806,6 +806,25 @@ SIM_TEST(StoreFormat, TheFifthCanUndoADeletionAPurgeAndAReset) {
   ExpectKeptRecoveries(ctx, client, broker);
 }
 
+// META-21.
+SIM_TEST(StoreFormat, TheTablesOfTheFifthMoveIntoOneSnapshot) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kFifthSingle, sim, broker);
+  ASSERT_TRUE(broker.disk().HasFile("/store/config/users.json"));
+  StartFifthSingle(ctx, broker, client);
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  for (const char* file : {"users.json", "owedMessages.json.twin", "metadataCheckpoint.json"}) {
+    EXPECT_FALSE(broker.disk().HasFile(fmt::format("/store/config/{}", file))) << file;
+  }
+
+  client.Disconnect(broker);
+  StartFifthSingle(ctx, broker, client);
+  ExpectKeptByteCounts(ctx, sim, client, broker);
+  ExpectOwedMessagesToArrive(ctx, sim, broker);
+  ExpectKeptRecoveries(ctx, client, broker);
+}
+
 SIM_TEST(StoreFormat, TheFifthKeepsWhoHasChangedWhat) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);

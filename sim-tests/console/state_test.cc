@@ -58,6 +58,28 @@ SIM_TEST(Survey, HoldsWhatHasChangedSinceTheLast) {
   EXPECT_TRUE(SurveyOf(s, deleted.version).whole);
 }
 
+// CONSOLE-1. Each consumer group has a row for each of the 1,024 queues of this topic.
+SIM_TEST(Survey, OfALargeBrokerComesInPagesWhichTheConsoleJoins) {
+  constexpr int kGroups = 60;
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  for (int i = 0; i < kGroups; ++i) {
+    wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
+    request.body = Bytes::Copy(fmt::format(
+        R"({{"clientID":"c","consumerDataSet":[{{"groupName":"large{}","subscriptionDataSet":)"
+        R"([{{"topic":"BenchmarkTest","subString":"*"}}]}}]}})",
+        i));
+    client::AskServer(ctx, s.client(), s.cluster().broker_address(0), request, "heartbeat").value();
+  }
+
+  const wire::BrokerSurvey first = SurveyOf(s, "none");
+  EXPECT_TRUE(first.more);
+  EXPECT_LT(std::ssize(first.groups), kGroups);
+  Desk desk(s);
+  desk.Watch(seconds(2));
+  EXPECT_EQ(std::ssize(desk.Get("groups?q=large&limit=100").Each("items", "name")), kGroups);
+}
+
 SIM_TEST(Console, ShowsBrokersTopicsAndGroups) {
   Scenario s(ctx, sim, {});
   s.Begin();

@@ -186,6 +186,7 @@ RESTORE_TEST(Restore, AMasterWithANewDiskWaitsForTheSlaveThatMayHaveTheOnlyCopy)
   s.group().Kill(1);
   Restore(s, 0, {});
   s.group().Start(2);
+  s.SleepFor(seconds(1));  // The master learns of this slave from the NameServer.
   for (int start = 0; start < 2; ++start) {
     s.group().Kill(0);
     s.group().Start(0);

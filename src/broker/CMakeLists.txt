@@ -11,7 +11,7 @@ rmq_library(NAME broker
     tables/metadata.cc tables/metadata_log.cc tables/owed_messages.cc tables/pop_leases.cc
     tables/pop_queue.cc tables/queue_locks.cc tables/recoveries.cc tables/rewinder.cc tables/rewinds.cc
     tables/saved_changes.cc tables/state_machine.cc tables/stored_bytes.cc tables/subscription_groups.cc
-    tables/subscriptions.cc tables/topics.cc tables/undo.cc
+    tables/subscriptions.cc tables/table_files.cc tables/topics.cc tables/undo.cc
   UNIT
     catalog/catalog.cc catalog/catalog_follower.cc catalog/catalog_peers.cc catalog/catalog_server.cc
     catalog/catalog_writer.cc catalog/entries.cc catalog/entry_values.cc catalog/join_plan.cc
@@ -74,7 +74,7 @@ rmq_test(NAME broker_test SHARDS 4
     produce/send_processor_test.cc
   UNIT
     bit_sweep_test.cc broker_test.cc memory_test.cc monitor_test.cc request_run_test.cc restart_test.cc
-    retention_test.cc takeover_test.cc
+    large_tables_test.cc retention_test.cc takeover_test.cc
     admin/admin_test.cc admin/config_admin_test.cc admin/store_admin_test.cc
     recovery/recovery_test.cc
   DEPS rmq::broker_for_test)

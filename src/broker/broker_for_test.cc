@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/parse_integer.h"
+#include "broker/tables/table_files.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
 #include "wire/message.h"
@@ -323,6 +324,18 @@ void MakeGroup(TestClient& client, const TestBroker& broker, std::string_view gr
   ASSERT_EQ(client.CodeOf(broker, RawRequest(RequestCode::kUpdateAndCreateSubscriptionGroup, {},
                                              wire::ToJson(config))),
             ResponseCode::kSuccess);
+}
+
+std::string SavedTable(TestBroker& broker, std::string_view table) {
+  const std::string snapshot = broker.disk().ReadFile(kTablesFile).value_or("");
+  return std::string(SplitLines(snapshot)[table]);
+}
+
+void EditSavedTable(TestBroker& broker, std::string_view table, std::string_view json) {
+  std::string snapshot = broker.disk().ReadFile(kTablesFile).value();
+  const std::string_view before = SplitLines(snapshot).at(table);
+  snapshot.replace(static_cast<size_t>(before.data() - snapshot.data()), before.size(), json);
+  broker.disk().WriteFile(kTablesFile, snapshot);
 }
 
 int64_t Committed(TestClient& client, const TestBroker& broker, std::string_view group,

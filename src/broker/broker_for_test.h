@@ -30,6 +30,7 @@ namespace rmq::broker {
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
 inline constexpr std::string_view kTopicsFile = "/store/config/topics.json";
+inline constexpr std::string_view kTablesFile = "/store/config/tables";
 
 // One broker, run by the function that the real daemon runs. Small files, port 10911, /store,
 // and ASYNC_FLUSH, under which a test can lose the end of the log.
@@ -193,6 +194,10 @@ using DropCounts = std::map<std::string, int64_t>;
 DropCounts Dropped(TestClient& client, const TestBroker& broker);
 // The properties of the first message that a pull brings.
 std::string PulledProperties(TestClient& client, const TestBroker& broker, const PullSpec& spec);
+// The JSON of one table in the snapshot on the broker's disk. Empty: there is no snapshot.
+std::string SavedTable(TestBroker& broker, std::string_view table);
+// Replaces it, as an editor would.
+void EditSavedTable(TestBroker& broker, std::string_view table, std::string_view json);
 // The committed offset, -1 without one.
 int64_t Committed(TestClient& client, const TestBroker& broker, std::string_view group,
                   std::string_view topic, int32_t queue_id);

@@ -131,17 +131,16 @@ void BrokerService::ResumeGracePeriods() {
   filter_watch_.ResumeGracePeriods();
 }
 
-GracePeriods::List BrokerService::ListGracePeriods() const {
-  GracePeriods::List list;
-  core_.metadata.queue_locks().ListGracePeriods(list);
-  pops_.holders().ListGracePeriods(list);
+Result<void> BrokerService::ListGracePeriods(Context& ctx, GracePeriods::List& list) const {
+  RMQ_TRY(core_.metadata.queue_locks().ListGracePeriods(ctx, list));
+  RMQ_TRY(pops_.holders().ListGracePeriods(ctx, list));
   transactions_.ListGracePeriods(list);
   group_starts_.ListGracePeriods(list);
   filter_watch_.ListGracePeriods(list);
-  lite_subscriptions_.ListGracePeriods(list);
-  core_.metadata.subscriptions().ListGracePeriods(
-      core_.metadata.grace_periods(), milliseconds(self_.config.channel_expired_timeout_ms), list);
-  return list;
+  RMQ_TRY(lite_subscriptions_.ListGracePeriods(ctx, list));
+  return core_.metadata.subscriptions().ListGracePeriods(
+      ctx, core_.metadata.grace_periods(), milliseconds(self_.config.channel_expired_timeout_ms),
+      list);
 }
 
 void BrokerService::StartMasterWork(runtime::Gate& gate) {
@@ -153,7 +152,8 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   executor.Spawn(gate, "purge deleted topics",
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
   executor.Spawn(gate, "record grace periods", [this](Context& ctx) {
-    core_.metadata.grace_periods().Run(ctx, [this] { return ListGracePeriods(); });
+    core_.metadata.grace_periods().Run(ctx,
+                                       std::bind_front(&BrokerService::ListGracePeriods, this));
   });
   executor.Spawn(gate, "record stored bytes", [this](Context& ctx) { usage_.Run(ctx); });
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
@@ -618,6 +618,9 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
   DescribeMemory(core_.memory, state.table);
+  const runtime::StepTimes& steps = self_.runtime.executor().step_times();
+  state.table["longestStepMicros"] = fmt::to_string(steps.longest / microseconds(1));
+  state.table["longestStepName"] = steps.longest_name;
   state.table["popPendingMessages"] = fmt::to_string(core_.metadata.leases().pending_count());
   state.table["lightQueues"] = fmt::to_string(store.light_queue_count);
   if (core_.metadata.topics().drain().draining) state.table["draining"] = "true";
@@ -633,14 +636,15 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
     state.table["sendMicrosP99"] = fmt::to_string(p99->count());
   }
   DescribeProcess(ctx, self_.config, state.table);
-  wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
+  RMQ_TRY(wire::BrokerSurvey survey, surveyor_.Survey(ctx, *since));
   if (self_.role.master()) survey.proxies = proxy_reports_.Survey(ctx.Now());
   survey.users_version = users_version_;
   survey.status = std::move(state.table);
   survey.status["fileReservedTime"] = fmt::to_string(self_.config.reserved_hours());
   core_.replication->DescribeHistory(survey.status);
-  wire::RemotingCommand response = request.OkWithJson(survey);
-  response.ext_fields.Set(wire::kSurveyField, survey.version);
+  const std::string version = survey.version;
+  wire::RemotingCommand response = OkWithLargeJson(ctx, request, std::move(survey));
+  response.ext_fields.Set(wire::kSurveyField, version);
   return response;
 }
 

@@ -115,7 +115,7 @@ class BrokerService {
   };
 
   void ResumeGracePeriods();
-  [[nodiscard]] GracePeriods::List ListGracePeriods() const;
+  Result<void> ListGracePeriods(Context& ctx, GracePeriods::List& list) const;
   std::vector<Row> Requests();
   std::vector<remoting::RequestEntry> RequestsOfRole();
   std::optional<wire::RemotingCommand> RefusalOfStop(const Request& request);

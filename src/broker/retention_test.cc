@@ -159,6 +159,7 @@ SIM_TEST(BrokerRetention, RefusesWithAReasonAndTakesTheFirstMessageAfterSpaceWas
   Fill(client, broker, 0, 20);
   EXPECT_EQ(client.CodeOf(broker, ConfigRequest("cleanFileForciblyEnable=false\n")),
             ResponseCode::kSuccess);
+  ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());  // The small files reach their sizes.
   broker.disk().SetUsedPercent(95);
   ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());
   const RemotingCommand refused = client.Ask(broker, SendRequest(Message(20)));

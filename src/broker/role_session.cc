@@ -23,23 +23,27 @@ void SampleStats(Context& ctx, BrokerCore& core) {
     const WallTime now = clock.WallNow();
     const milliseconds offset = clock.LocalOffset(now);
     core.stats.broker.Sample(core.store->Stats(), ctx.Now(), WallTime{now.ms + offset.count()});
-    core.stats.traffic.Sample();
+    static_cast<void>(core.stats.traffic.Sample(ctx));
     core.stats.dropped.LogSuppressed();
   } while (ctx.SleepFor(BrokerStats::kSamplePeriod).has_value());
   core.stats.dropped.LogSuppressed();
 }
 
-void ExpireClients(Context& ctx, BrokerCore& core, bool is_master) {
-  while (ctx.SleepFor(kClientScanInterval).has_value()) {
+Result<void> ExpireClients(Context& ctx, BrokerCore& core, bool is_master) {
+  for (;;) {
+    RMQ_TRY(ctx.SleepFor(kClientScanInterval));
     const milliseconds limit(core.config.channel_expired_timeout_ms);
     const Tick now = ctx.Now();
-    if (now - Tick{} > limit) core.clients.ExpireBefore(Tick{(now - Tick{} - limit).count()});
+    if (now - Tick{} > limit) {
+      RMQ_TRY(core.clients.ExpireBefore(ctx, Tick{(now - Tick{} - limit).count()}));
+    }
     if (!is_master) continue;
-    if (!core.metadata.log().HasProposalFor(core.metadata.queue_locks()))
-      core.metadata.queue_locks().ReleaseLapsed();
+    if (!core.metadata.log().HasProposalFor(core.metadata.queue_locks())) {
+      RMQ_TRY(core.metadata.queue_locks().ReleaseLapsed(ctx));
+    }
     Subscriptions& subscriptions = core.metadata.subscriptions();
-    subscriptions.ExpireInherited(core.metadata.grace_periods(), limit);
-    if (!core.metadata.log().HasProposalFor(subscriptions)) subscriptions.RecordAll();
+    RMQ_TRY(subscriptions.ExpireInherited(ctx, core.metadata.grace_periods(), limit));
+    if (!core.metadata.log().HasProposalFor(subscriptions)) RMQ_TRY(subscriptions.RecordAll(ctx));
   }
 }
 
@@ -83,8 +87,9 @@ store::Pin RoleSession::OldestNeeded() const {
 void RoleSession::StartBackground(runtime::Gate& background) {
   RMQ_ASSERT(!self_.role.master() || core_.metadata.log().is_master());
   runtime::Executor& executor = core_.runtime.executor();
-  executor.Spawn(background, "expire clients",
-                 [this](Context& own) { ExpireClients(own, core_, self_.role.master()); });
+  executor.Spawn(background, "expire clients", [this](Context& own) {
+    static_cast<void>(ExpireClients(own, core_, self_.role.master()));
+  });
   executor.Spawn(background, "rewinds", [this](Context& own) { core_.rewinder.Run(own); });
   executor.Spawn(background, "watch filters",
                  [this](Context& own) { service_.filter_watch().Run(own); });

@@ -11,6 +11,7 @@
 #include "broker/cluster/peers.h"
 #include "ha/replica_file.h"
 #include "runtime/log_event.h"
+#include "store/files/state_file.h"
 #include "store/files/state_file_peek.h"
 #include "store/replicated_log.h"
 #include "wire/name_rules.h"
@@ -123,7 +124,7 @@ Result<void> ClearCatalogCopy(Context& ctx, BrokerCore& core, std::string unconf
   const bool was_empty = catalog.size() == 0;
   catalog.BeginAnew(std::max(catalog.applied_offset(), core.store->log().written()),
                     std::move(unconfirmed_name));
-  Result<void> saved = catalog.Save(ctx, core.metadata.directory());
+  Result<void> saved = core.metadata.Save(ctx);
   if (was_empty) return UnlessDiskIsFull(std::move(saved));
   if (saved.has_value()) return {};
   return Fail(WithContext(saved.error(), "clearing the catalog of a store that changes its name"));

@@ -177,7 +177,7 @@ SIM_TEST(Takeover, KeepsTheLeasesOfOurOwnStoreThatHasNotSavedItsOffsetsYet) {
   store.AddPoppedTopic();
   ASSERT_THAT(store.PopBodies(), ElementsAre("11"));
   store.broker.Kill();
-  ASSERT_FALSE(store.broker.disk().ReadFile("/store/config/consumerOffset.json").has_value());
+  ASSERT_FALSE(SavedTable(store.broker, "consumerOffset").contains("T@G"));
   store.ErasePositions();
   ASSERT_THAT(store.Start(), IsEmpty());
   EXPECT_THAT(store.PopBodies(), IsEmpty());

@@ -70,6 +70,7 @@ constexpr StatusKey kStatusKeys[] = {
     {"masterEpoch", "Replication", "The latest term that it knows"},
     {"syncStateSet", "Replication", "The ids of the brokers that each send waits for"},
     {"inUse_", "In use", "How many of these it holds now"},
+    {"longestStep", "Requests", "The longest time for which its main thread did one thing"},
     {"request_", "Requests", "How many there were, how many were refused, how long they took"},
 };
 

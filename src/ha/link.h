@@ -181,7 +181,7 @@ struct Reply {
   std::optional<Sender> sender;              // kDescribe, kVote, kSaved
   bool loss_is_recent = false;               // kDescribe: Host::LossIsRecent
   std::optional<Roster> roster;              // kFetch: the first one, and whenever it has changed
-  int64_t committed = 0;                     // kFetch
+  int64_t committed = 0;                     // kFetch, kDescribe
   int64_t state_id = 0;                      // kFetch: Host::StateId
   int64_t checksum = 0;                      // kChecksum
   bool sync = false;                         // kFetch: the replica must sync the bytes.

@@ -64,7 +64,7 @@ class TestMember final : public Host, public Mode {
 
   std::vector<Member> FindMembers(Context&) override { return listed; }
   int64_t StateId() const override { return 0; }
-  Bytes TakeSnapshot(Context&) override { return Bytes::Copy(std::string(100'000, 's')); }
+  Result<Bytes> TakeSnapshot(Context&) override { return Bytes::Copy(std::string(100'000, 's')); }
   Result<void> InstallSnapshot(Context&, std::string_view) override { return {}; }
   void Committed() override {}
   Result<void> ApplyCommitted(Context&) override { return {}; }

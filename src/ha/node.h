@@ -70,7 +70,7 @@ class Host {
   virtual int64_t StateId() const = 0;
   // Serializes the tables and their state id, for InstallSnapshot on another member. The snapshot
   // is durable when InstallSnapshot returns.
-  virtual Bytes TakeSnapshot(Context& ctx) = 0;
+  virtual Result<Bytes> TakeSnapshot(Context& ctx) = 0;
   virtual Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) = 0;
   // Fails while the broker lacks a table that only a snapshot can replace. It must not lead then.
   virtual Result<void> CheckTables() const { return {}; }

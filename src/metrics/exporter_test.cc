@@ -42,17 +42,6 @@ TEST(Page, KeepsAnyBytesInsideTheirLabel) {
             R"(a="%FF%C0%80 %ED%A0%80 %E7%B5")");
 }
 
-// METRICS-4.
-SIM_TEST(Page, LetsOthersChangeAMapThatIsVisited) {
-  std::map<int, int> map;
-  for (int i = 0; i < 1000; ++i) map[i] = i;
-  ctx.executor().Defer([&map] { map = {{0, 0}, {2000, 0}}; });
-  std::vector<int> seen;
-  ForEachInTurns(ctx, map, [&](int key, int) { seen.push_back(key); }).value();
-  EXPECT_EQ(seen.size(), 129U);
-  EXPECT_EQ(seen.back(), 2000);
-}
-
 struct Watched : Source {
   Watched(Context& ctx, sim::Simulation& sim, const Options& options)
       : at{sim.test_machine().ip(), 5557},

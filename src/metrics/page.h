@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "base/histogram.h"
-#include "runtime/context.h"
+#include "base/time.h"
 
 namespace rmq::metrics {
 
@@ -82,21 +82,5 @@ class Page {
   const std::string common_labels_;
   std::deque<Family> families_;
 };
-
-// Calls `visit(key, value)` for the entries of a sorted map, and lets others run in between: the
-// map may change meanwhile. `visit` may suspend once it has read what it needs of its arguments.
-template <typename Map, typename Visit>
-Result<void> ForEachInTurns(Context& ctx, const Map& map, const Visit& visit) {
-  constexpr int kEntriesOfATurn = 128;
-  int visited = 0;
-  for (auto entry = map.begin(); entry != map.end();) {
-    const typename Map::key_type key = entry->first;
-    visit(key, entry->second);
-    // After a Yield the executor would go on with its batch, without looking at its sockets.
-    if (++visited % kEntriesOfATurn == 0) RMQ_TRY(ctx.SleepFor(microseconds(50)));
-    entry = map.upper_bound(key);
-  }
-  return {};
-}
 
 }  // namespace rmq::metrics

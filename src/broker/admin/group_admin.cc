@@ -37,6 +37,8 @@ using wire::ResponseCode;
 
 namespace {
 
+constexpr int64_t kRowsOfAQueue = 4;  // for its statistics
+
 wire::Connection Describe(const ClientChannel& channel) {
   return {.client_addr = channel.connection->peer().ToString(),
           .client_id = channel.client_id,
@@ -146,18 +148,22 @@ Answer GroupAdmin::UpdateForbidden(Context& ctx, Request& request) {
   return request.OkWithJson(permission);
 }
 
-Answer GroupAdmin::ListGroups(Request& request) {
-  wire::SubscriptionGroupWrapper groups = metadata_.groups().ToWire();
-  const auto total = static_cast<int32_t>(groups.subscription_group_table.size());
+Answer GroupAdmin::ListGroups(Context& ctx, Request& request) {
+  const SubscriptionGroups& table = metadata_.groups();
+  std::optional<TablePart> part;
   if (self_.config.enable_split_metadata && request.command().ext_fields.Find("groupSeq")) {
     RMQ_TRY(const auto header, request.Decode<wire::GetAllSubscriptionGroupRequestHeader>());
-    KeepPart(groups.subscription_group_table, groups.data_version,
-             {header.group_seq, header.max_group_num, header.data_version}, self_.config);
-    std::erase_if(groups.forbidden_table, [&](const auto& group) {
-      return !groups.subscription_group_table.contains(group.first);
-    });
+    part = {header.group_seq, header.max_group_num, header.data_version};
   }
-  wire::RemotingCommand response = request.OkWithJson(groups);
+  const auto total = static_cast<int32_t>(table.all().size());
+  wire::SubscriptionGroupWrapper groups;
+  RMQ_TRY(groups.data_version, CopyPart(ctx, table.all(), table.data_version(), part, self_.config,
+                                        groups.subscription_group_table));
+  RMQ_TRY(ForEachInSteps(ctx, table.forbidden(), [&](const std::string& group, const auto& topics) {
+    if (part.has_value() && !groups.subscription_group_table.contains(group)) return;
+    groups.forbidden_table.emplace(group, topics);
+  }));
+  wire::RemotingCommand response = OkWithLargeJson(ctx, request, std::move(groups));
   wire::EncodeHeader(wire::GetAllSubscriptionGroupResponseHeader{.total_group_num = total},
                      response.ext_fields);
   return response;
@@ -214,7 +220,8 @@ Answer GroupAdmin::ListAllProducers(Context& ctx, Request& request) {
   wire::ProducerTableInfo body;
   const WallTime wall = self_.now();
   const Tick now = ctx.Now();
-  for (const auto& [group, members] : metadata_.clients().producers()) {
+  const auto add = [&](const std::string& group, const Members& members) {
+    ctx.Spend(std::ssize(members));
     for (const auto& [client_id, channel] : members) {
       const auto silent = std::chrono::duration_cast<milliseconds>(now - channel.last_heartbeat);
       body.data[group].push_back({.client_id = client_id,
@@ -223,8 +230,9 @@ Answer GroupAdmin::ListAllProducers(Context& ctx, Request& request) {
                                   .remote_ip = channel.connection->peer().ToString(),
                                   .version = channel.version});
     }
-  }
-  return request.OkWithJson(body);
+  };
+  RMQ_TRY(ForEachInSteps(ctx, metadata_.clients().producers(), add));
+  return OkWithLargeJson(ctx, request, std::move(body));
 }
 
 namespace {
@@ -284,6 +292,7 @@ Result<void> GroupAdmin::AddConsumption(Context& ctx, const std::string& group,
     if (backlog.first > queue.min) {
       offsets.last_timestamp = StoreTimeAt(ctx, store_, topic, queue.queue_id, backlog.first + -1);
     }
+    RMQ_TRY(ctx.Pace(kRowsOfAQueue));
   }
   return {};
 }
@@ -320,7 +329,12 @@ Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
 Answer GroupAdmin::CountAllConsumption(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetConsumeStatsInBrokerHeader>());
   wire::ConsumeStatsList body{.broker_addr = self_.address()};
-  for (const auto& [group, topics] : metadata_.offsets().TopicsOfGroups()) {
+  const ConsumerOffsets& table = metadata_.offsets();
+  for (auto next = table.GroupAfter(""); next.has_value(); next = table.GroupAfter(*next)) {
+    RMQ_TRY(ctx.Pace());
+    const std::string& group = *next;
+    const std::set<std::string> topics = table.OrdinaryTopicsOf(group);
+    if (topics.empty()) continue;
     std::vector<wire::ConsumeStats> stats_of_topics;
     for (const std::string& topic : StillConsumed(metadata_, group, topics)) {
       const wire::TopicConfig* config = metadata_.topics().Find(topic);
@@ -335,7 +349,7 @@ Answer GroupAdmin::CountAllConsumption(Context& ctx, Request& request) {
     }
     body.consume_stats_list.push_back({{group, std::move(stats_of_topics)}});
   }
-  return request.OkWithJson(body);
+  return OkWithLargeJson(ctx, request, std::move(body));
 }
 
 // Exporters say nothing of a refusal in these words, and log any other for each topic and group.
@@ -399,9 +413,7 @@ Answer GroupAdmin::GroupsOfTopic(Request& request) {
       body.group_list.insert(group.name);
     }
   }
-  for (const auto& [name, group] : metadata_.clients().consumers()) {
-    if (group.subscriptions.contains(header.topic)) body.group_list.insert(name);
-  }
+  body.group_list.merge(metadata_.clients().SubscribersOf(header.topic));
   return request.OkWithJson(body);
 }
 
@@ -426,9 +438,8 @@ Answer GroupAdmin::SubscriptionOfGroup(Request& request) {
 }
 
 Answer GroupAdmin::AllConsumerOffsets(Context& ctx, Request& request) {
-  wire::RemotingCommand response = request.Ok();
-  response.body = Bytes::Copy(metadata_.offsets().ToJson(ctx));
-  return response;
+  RMQ_TRY(OffsetsState offsets, metadata_.offsets().CopyOffsets(ctx));
+  return OkWithLargeJson(ctx, request, std::move(offsets));
 }
 
 Answer GroupAdmin::CloneOffsets(Context& ctx, Request& request) {

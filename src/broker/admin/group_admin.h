@@ -31,7 +31,7 @@ class GroupAdmin {
   Answer UpdateForbidden(Context& ctx, Request& request);      // 353
   Answer CorrectionOffsets(Request& request);                  // 308
   Answer AskForOffsets(Context& ctx, Request& request);        // 223
-  Answer ListGroups(Request& request);                         // 201
+  Answer ListGroups(Context& ctx, Request& request);           // 201
   Answer ReadGroup(Request& request);                          // 352
   Answer ListConsumerConnections(Request& request);            // 203
   Answer ListProducerConnections(Request& request);            // 204

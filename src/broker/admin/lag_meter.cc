@@ -6,6 +6,7 @@
 #include "broker/consume/light_backlogs.h"
 #include "broker/members/differences.h"
 #include "broker/tables/backlog.h"
+#include "runtime/steps.h"
 #include "wire/message.h"
 
 namespace rmq::broker {
@@ -68,11 +69,12 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
   };
   RMQ_TRY(MeasureDifferences(ctx, page));
   const Consumers consumers(metadata_);
-  return metrics::ForEachInTurns(
+  return ForEachInSteps(
       ctx, metadata_.offsets().all(), [&](std::string_view key, auto& /*offsets*/) {
         const std::string group(GroupOfKey(key));
         const wire::TopicConfig* config = metadata_.topics().Find(TopicOfKey(key));
         if (config == nullptr || group == wire::kTransGroup) return;
+        ctx.Spend(config->read_queue_nums);
         if (consumers.IsOwed(group, config->topic_name)) measure(group, *config);
       });
 }
@@ -86,7 +88,7 @@ Result<void> LagMeter::MeasureDifferences(Context& ctx, metrics::Page& page) {
                           "Messages that wait for a member that selects them.");
   auto& blocked = page.Gauge("rocketmq_consumer_blocked_queues",
                              "Queues in which an ordered consumer group waits for such a member.");
-  return metrics::ForEachInTurns(
+  return ForEachInSteps(
       ctx, metadata_.groups().all(), [&](const std::string& group, auto& /*config*/) {
         for (const wire::TopicDifference& difference : DifferencesOf(metadata_, group)) {
           const std::string labels = LagLabels(metadata_, group, difference.topic);

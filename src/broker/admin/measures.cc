@@ -4,13 +4,14 @@
 
 #include "base/text.h"
 #include "broker/stats/storage_labels.h"
+#include "runtime/steps.h"
 #include "wire/mq_version.h"
 
 namespace rmq::broker {
 namespace {
 
 using metrics::Family;
-using metrics::ForEachInTurns;
+
 using metrics::Labels;
 using metrics::TrueOrFalse;
 
@@ -36,7 +37,7 @@ bool HasTraffic(const Topics& topics, std::string_view topic) {
 // Calls `visit(topic, read, labels)` for each topic that a group has read.
 template <typename Visit>
 Result<void> Measures::ForEachReader(Context& ctx, const Visit& visit) {
-  return ForEachInTurns(ctx, traffic_.groups(), [&](const auto& group, auto& topics) {
+  return ForEachInSteps(ctx, traffic_.groups(), [&](const auto& group, auto& topics) {
     if (metadata_.groups().Find(group) == nullptr) return;
     for (const auto& [topic, read] : topics) {
       visit(topic, read,
@@ -92,13 +93,13 @@ Result<void> Measures::MeasureClients(Context& ctx, metrics::Page& page) {
   const auto add_counts = [&](Family& family) {
     for (const auto& [labels, count] : std::exchange(counts, {})) family.Add(count, labels);
   };
-  RMQ_TRY(ForEachInTurns(
+  RMQ_TRY(ForEachInSteps(
       ctx, metadata_.clients().producers(),
       [&](const auto&, const Members& members) { CountMembers(members, "", counts); }));
   add_counts(page.Gauge("rocketmq_producer_connections", "Members of producer groups."));
 
   Family& consumers = page.Gauge("rocketmq_consumer_connections", "Members of a consumer group.");
-  return ForEachInTurns(
+  return ForEachInSteps(
       ctx, metadata_.clients().consumers(), [&](const auto& name, const auto& group) {
         constexpr std::string_view kModes[] = {"pull", "push", "pop"};
         const std::string labels =
@@ -114,7 +115,7 @@ Result<void> Measures::MeasureMessages(Context& ctx, metrics::Page& page) {
   Family& in = page.Counter("rocketmq_messages_in_total", "Messages stored for producers.");
   Family& bytes_in = page.Counter("rocketmq_throughput_in_total", "Their bytes, as stored.");
   Family& sizes = page.Distribution("rocketmq_message_size", "Bytes of a message, as stored.");
-  RMQ_TRY(ForEachInTurns(ctx, traffic_.topics(), [&](const auto& topic, auto& stored) {
+  RMQ_TRY(ForEachInSteps(ctx, traffic_.topics(), [&](const auto& topic, auto& stored) {
     if (!HasTraffic(metadata_.topics(), topic)) return;
     for (const auto& [type, histogram] : stored.sizes) {
       const std::string labels =

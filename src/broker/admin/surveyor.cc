@@ -3,12 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <type_traits>
 
+#include "base/hash.h"
 #include "base/parse_integer.h"
 #include "broker/admin/store_times.h"
 #include "broker/consume/light_backlogs.h"
 #include "broker/members/differences.h"
 #include "broker/tables/backlog.h"
+#include "runtime/steps.h"
 #include "wire/light_queues.h"
 #include "wire/name_rules.h"
 
@@ -27,18 +30,16 @@ constexpr seconds kOwnerPullsWithin{60};
 // What a row and a queue that is sent cost, in queues that are looked at.
 constexpr int64_t kWorkOfRow = 8;
 constexpr int64_t kWorkOfSending = 4;
+// A page has some megabytes.
+constexpr int64_t kWorkOfAPage = 200'000;
+// It ends the version of a page that another one follows.
+constexpr char kMorePages = '+';
 
-template <typename Table>
-void MarkGoneRows(Table& table, int64_t number, int64_t& forgotten_in) {
-  size_t gone = 0;
-  for (auto& [name, known] : table) {
-    if (known.seen_in == number) continue;
-    if (!known.gone) known = {.changed_in = number, .gone = true};
-    ++gone;
-  }
-  if (gone <= kMostGoneRows) return;
-  std::erase_if(table, [](const auto& entry) { return entry.second.gone; });
-  forgotten_in = number;
+Result<void> ForEachRow(Context* ctx, auto& rows, const auto& visit) {
+  if (ctx != nullptr) return ForEachInSteps(*ctx, rows, visit);
+  const UncountedWork of_a_recording;
+  for (auto& [name, row] : rows) visit(name, row);
+  return {};
 }
 
 std::vector<wire::SurveyedMember> SurveyMembers(const ConsumerGroup& group) {
@@ -77,18 +78,27 @@ void KeepOldestTimes(const wire::SurveyedGroup& before, wire::SurveyedGroup& now
 
 }  // namespace
 
-wire::BrokerSurvey Surveyor::Survey(Context& ctx, std::string_view since) {
+Result<wire::BrokerSurvey> Surveyor::Survey(Context& ctx, std::string_view since) {
   if (life_.empty()) life_ = fmt::format("{:x}-{:x}:", self_.now().ms, ctx.Now().ns);
-  if (ctx.Now() >= next_lite_measure_) MeasureLightQueues(ctx);
-  if (!reading_) {
-    Look();
+  const bool looks = !since.starts_with(life_) || !since.ends_with(kMorePages);
+  if (looks && ctx.Now() >= next_lite_measure_) MeasureLightQueues(ctx);
+  std::optional<runtime::Mutex::Guard> looking;
+  RMQ_TRY(runtime::Mutex::Guard guard, looking_.Lock(ctx));
+  looking.emplace(std::move(guard));
+  if (looks && !reading_) {
+    RMQ_TRY(Look(&ctx));
+    // The disk may hang, and other Consoles do not wait for it.
+    looking.reset();
     reading_ = true;
     const Tick until = ctx.Now() + kTimeForTimeReads;
     ReadTimes(ctx, wanted_first_, until);
     ReadTimes(ctx, wanted_later_, until);
     reading_ = false;
+    RMQ_TRY(runtime::Mutex::Guard again, looking_.Lock(ctx));
+    looking.emplace(std::move(again));
   }
-  wire::BrokerSurvey survey = Changes(since);
+  RMQ_TRY(wire::BrokerSurvey survey, Changes(&ctx, since));
+  if (looks) survey.work += work_;
   survey.now = self_.now().ms;
   return survey;
 }
@@ -96,8 +106,8 @@ wire::BrokerSurvey Surveyor::Survey(Context& ctx, std::string_view since) {
 // It must not read the wall clock: in the simulator that is an event of the run.
 wire::BrokerSurvey Surveyor::Glance(std::string_view since) {
   if (life_.empty()) life_ = fmt::format("{:x}:", self_.runtime.clock().Now().ns);
-  if (!reading_) Look();
-  return Changes(since);
+  Look(nullptr).value();
+  return Changes(nullptr, since).value();
 }
 
 // BACKLOG-4: a group has one row for all its lite topics and light queues.
@@ -132,40 +142,68 @@ void Surveyor::MeasureLightQueues(Context& ctx) {
   next_lite_measure_ = begun + summing * kLiteMeasureShare;
 }
 
-void Surveyor::Look() {
+Result<void> Surveyor::Look(Context* ctx) {
   now_ = self_.runtime.clock().Now();
-  ++number_;
+  ++look_count_;
+  ++last_change_;  // Each look has a version of its own.
   work_ = 0;
   wanted_first_.clear();
   wanted_later_.clear();
-
-  auto hint = topics_.begin();
-  for (const auto& [name, config] : metadata_.topics().all()) {
-    hint = topics_.try_emplace(hint, name);
-    LookAtTopic(hint->first, config, hint->second);
-    ++hint;
-  }
-  MarkGoneRows(topics_, number_, forgotten_in_);
-
-  const auto with_offsets = metadata_.offsets().TopicsOfGroups();
-  const std::set<std::string> none;
-  for (const auto& [name, config] : metadata_.groups().all()) {
-    const auto topics = with_offsets.find(name);
+  int64_t spent = 0;
+  const auto spend = [&] {
+    if (ctx != nullptr) ctx->Spend(work_ - std::exchange(spent, work_));
+  };
+  RMQ_TRY(
+      ForEachRow(ctx, metadata_.topics().all(), [&](const std::string& name, const auto& config) {
+        auto& [key, known] = *topics_.try_emplace(name).first;
+        LookAtTopic(key, config, known);
+        spend();
+      }));
+  RMQ_TRY(MarkGoneRows(ctx, topics_));
+  RMQ_TRY(ForEachRow(ctx, metadata_.groups().all(), [&](const std::string& name, const auto&) {
     auto& [key, known] = *groups_.try_emplace(name).first;
-    LookAtGroup(key, topics == with_offsets.end() ? none : topics->second, known);
+    LookAtGroup(key, known);
+    spend();
+  }));
+  return MarkGoneRows(ctx, groups_);
+}
+
+template <typename Row>
+void Surveyor::NoteChange(const std::string& name, Known<Row>& known) {
+  by_change_.erase(known.change);
+  known.change = ++last_change_;
+  by_change_.emplace_hint(by_change_.end(), known.change,
+                          RowName{&name, std::is_same_v<Row, wire::SurveyedGroup>});
+}
+
+template <typename Row>
+Result<void> Surveyor::MarkGoneRows(Context* ctx, Table<Row>& table) {
+  std::vector<std::string> gone;
+  RMQ_TRY(ForEachRow(ctx, table, [&](const std::string& name, Known<Row>& known) {
+    if (known.seen_in == look_count_) return;
+    gone.push_back(name);
+    if (std::exchange(known.gone, true)) return;
+    known.row = {};
+    NoteChange(table.find(name)->first, known);
+  }));
+  if (gone.size() <= kMostGoneRows) return {};
+  life_ = fmt::format("{:x}-{:x}:", StableHash(life_), look_count_);
+  for (const std::string& name : gone) {
+    by_change_.erase(table.extract(name).mapped().change);
+    if (ctx != nullptr) RMQ_TRY(ctx->Pace());
   }
-  MarkGoneRows(groups_, number_, forgotten_in_);
+  return {};
 }
 
 void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& config,
                            Known<wire::SurveyedTopic>& known) {
+  bool has_changed = false;
   const auto assign = [&](auto& field, const auto& value) {
     if (field == value) return false;
     field = value;
-    known.changed_in = number_;
-    return true;
+    return has_changed = true;
   };
-  known.seen_in = number_;
+  known.seen_in = look_count_;
   known.gone = false;
   wire::SurveyedTopic& row = known.row;
   assign(row.name, name);
@@ -185,7 +223,7 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
   const std::vector<store::QueueInfo> queues = store_.Queues(name);
   if (row.queues.size() != queues.size()) {
     row.queues.resize(queues.size());
-    known.changed_in = number_;
+    has_changed = true;
   }
   for (size_t i = 0; i < queues.size(); ++i) {
     wire::SurveyedQueue& queue = row.queues[i];
@@ -196,11 +234,12 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
       wanted_later_.push_back({.topic = &name, .queue = queue.id, .offset = queue.max - 1});
     }
   }
+  if (has_changed) NoteChange(name, known);
   work_ += 1 + std::ssize(queues);
 }
 
-void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>& with_offsets,
-                           Known<wire::SurveyedGroup>& known) {
+void Surveyor::LookAtGroup(const std::string& name, Known<wire::SurveyedGroup>& known) {
+  const std::set<std::string> with_offsets = metadata_.offsets().OrdinaryTopicsOf(name);
   const wire::SubscriptionGroupConfig& settings = *metadata_.groups().Find(name);
   wire::SurveyedGroup row{.name = name,
                           .settings = wire::GroupSettings::Of(settings),
@@ -216,6 +255,9 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
     if (row.lite.has_value() && row.lite->parent == topic) return;
     const wire::TopicConfig* config = metadata_.topics().Find(topic);
     if (config == nullptr || row.progress.contains(topic)) return;
+    // The topic was made during this look, and the next one will have it.
+    const auto surveyed = topics_.find(topic);
+    if (surveyed == topics_.end() || surveyed->second.gone) return;
     row.progress.emplace(topic, ProgressOf(name, *config, online));
     work_ += kWorkOfRow + config->read_queue_nums;
   };
@@ -246,8 +288,12 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
   }
   work_ += kWorkOfRow * (1 + std::ssize(row.members));
   KeepOldestTimes(known.row, row);
-  if (row != known.row) known = {.row = std::move(row), .changed_in = number_};
-  known.seen_in = number_;
+  if (row != known.row) {
+    known.row = std::move(row);
+    NoteChange(name, known);
+  }
+  known.gone = false;
+  known.seen_in = look_count_;
   WantOldest(name, known.row);
 }
 
@@ -314,33 +360,48 @@ void Surveyor::ReadTimes(Context& ctx, const std::vector<Wanted>& wanted, Tick u
     if (i >= kFewestTimeReads && ctx.Now() >= until) return;
     const Wanted& next = wanted[read_count_++ % wanted.size()];
     const int64_t time = StoreTimeAt(ctx, store_, *next.topic, next.queue, {next.offset});
-    if (!ctx.Check().has_value()) return;
+    if (!ctx.Pace(kWorkOfRow).has_value()) return;
     NoteTime(next, time > 0 ? time : -1);  // What can't be read is not tried again.
     work_ += kWorkOfRow;
   }
 }
 
-// Another Console may have been answered with this survey's number during the read.
 void Surveyor::NoteTime(const Wanted& wanted, int64_t time) {
-  ++number_;
   if (wanted.group != nullptr) {
     Known<wire::SurveyedGroup>& known = groups_.find(*wanted.group)->second;
     known.row.progress.find(*wanted.topic)->second[wanted.queue].oldest = time;
-    known.changed_in = number_;
+    NoteChange(*wanted.group, known);
   } else {
     Known<wire::SurveyedTopic>& known = topics_.find(*wanted.topic)->second;
     std::ranges::find(known.row.queues, wanted.queue, &wire::SurveyedQueue::id)->last_write = time;
-    known.changed_in = number_;
+    NoteChange(*wanted.topic, known);
   }
 }
 
-wire::BrokerSurvey Surveyor::Changes(std::string_view since) const {
+// Returns the work of sending it.
+int64_t Surveyor::AddRow(const RowName& row, wire::BrokerSurvey& survey) const {
+  const auto add = [&](const auto& known, auto& rows, std::vector<std::string>& gone) {
+    if (!known.gone) rows.push_back(known.row);
+    if (known.gone && !survey.whole) gone.push_back(*row.name);
+  };
+  if (!row.is_group) {
+    const auto& known = topics_.at(*row.name);
+    add(known, survey.topics, survey.gone_topics);
+    return kWorkOfSending * (2 + std::ssize(known.row.queues));
+  }
+  const auto& known = groups_.at(*row.name);
+  add(known, survey.groups, survey.gone_groups);
+  int64_t count = kWorkOfRow;
+  for (const auto& [topic, queues] : known.row.progress) count += std::ssize(queues);
+  for (const auto& member : known.row.members) count += 1 + std::ssize(member.subscriptions);
+  return kWorkOfSending * count;
+}
+
+Result<wire::BrokerSurvey> Surveyor::Changes(Context* ctx, std::string_view since) const {
   const int64_t after =
       since.starts_with(life_) ? ParseLeadingInteger(since.substr(life_.size())).value_or(-1) : -1;
   const BrokerConfig& config = self_.config;
-  wire::BrokerSurvey survey{.version = fmt::format("{}{}", life_, number_),
-                            .whole = after < forgotten_in_ || after > number_,
-                            .work = work_,
+  wire::BrokerSurvey survey{.whole = after < 0 || after > last_change_,
                             .name = config.broker_name,
                             .cluster = config.cluster_name,
                             .address = self_.address(),
@@ -348,27 +409,21 @@ wire::BrokerSurvey Surveyor::Changes(std::string_view since) const {
                             .mode = std::string(ha::ModeName(config.ha)),
                             .term = self_.role.term,
                             .permission = config.broker_permission};
-  const auto collect = [&](const auto& table, auto& rows, std::vector<std::string>& gone) {
-    for (const auto& [name, known] : table) {
-      if (!survey.whole && known.changed_in <= after) continue;
-      if (!known.gone) {
-        rows.push_back(known.row);
-      } else if (!survey.whole) {
-        gone.push_back(name);
-      }
-    }
-  };
-  collect(topics_, survey.topics, survey.gone_topics);
-  collect(groups_, survey.groups, survey.gone_groups);
-  for (const wire::SurveyedTopic& topic : survey.topics) {
-    survey.work += kWorkOfSending * (2 + std::ssize(topic.queues));
+  // A row whose store time is read meanwhile comes a second time, and the later one counts.
+  int64_t sent = survey.whole ? 0 : after;
+  for (auto next = by_change_.upper_bound(sent); next != by_change_.end();
+       next = by_change_.upper_bound(sent)) {
+    survey.more = ctx != nullptr && survey.work >= kWorkOfAPage;
+    if (survey.more) break;
+    sent = next->first;
+    const int64_t work = AddRow(next->second, survey);
+    survey.work += work;
+    if (ctx != nullptr) RMQ_TRY(ctx->Pace(work / kWorkOfSending));
   }
-  for (const wire::SurveyedGroup& group : survey.groups) {
-    survey.work += kWorkOfSending * kWorkOfRow;
-    for (const auto& [topic, queues] : group.progress) {
-      survey.work += kWorkOfSending * std::ssize(queues);
-    }
-  }
+  survey.version = fmt::format("{}{}", life_, survey.more ? sent : last_change_);
+  if (survey.more) survey.version += kMorePages;
+  std::ranges::stable_sort(survey.topics, {}, &wire::SurveyedTopic::name);
+  std::ranges::stable_sort(survey.groups, {}, &wire::SurveyedGroup::name);
   return survey;
 }
 

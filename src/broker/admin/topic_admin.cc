@@ -180,23 +180,24 @@ Answer TopicAdmin::DeleteTopics(Context& ctx, Request& request,
   return request.Ok();
 }
 
-Answer TopicAdmin::ListTopicConfigs(Request& request) {
+Answer TopicAdmin::ListTopicConfigs(Context& ctx, Request& request) {
   RMQ_TRY(const std::string broker, catalog_.BrokerOf(request));
-  wire::TopicConfigSerializeWrapper topics = topics_.ToWire();
-  if (broker != self_.config.broker_name) {
-    topics = {.data_version = {.counter = metadata_.catalog().last_position()},
-              .topic_config_table = catalog_.TopicsOf(broker)};
-  }
-  wire::TopicConfigAndMappingSerializeWrapper body;
-  body.data_version = topics.data_version;
-  body.topic_config_table = std::move(topics.topic_config_table);
-  const auto total = static_cast<int32_t>(body.topic_config_table.size());
+  std::optional<TablePart> part;
   if (self_.config.enable_split_metadata && request.command().ext_fields.Find("topicSeq")) {
     RMQ_TRY(const auto header, request.Decode<wire::GetAllTopicConfigRequestHeader>());
-    KeepPart(body.topic_config_table, body.data_version,
-             {header.topic_seq, header.max_topic_num, header.data_version}, self_.config);
+    part = {header.topic_seq, header.max_topic_num, header.data_version};
   }
-  wire::RemotingCommand response = request.OkWithJson(body);
+  wire::TopicConfigAndMappingSerializeWrapper body;
+  int32_t total = 0;
+  const auto copy = [&](const auto& topics, const wire::DataVersion& version) {
+    total = static_cast<int32_t>(topics.size());
+    return CopyPart(ctx, topics, version, part, self_.config, body.topic_config_table);
+  };
+  RMQ_TRY(body.data_version,
+          broker == self_.config.broker_name
+              ? copy(topics_.all(), topics_.data_version())
+              : copy(catalog_.TopicsOf(broker), {.counter = metadata_.catalog().last_position()}));
+  wire::RemotingCommand response = OkWithLargeJson(ctx, request, std::move(body));
   wire::EncodeHeader(wire::GetAllTopicConfigResponseHeader{.total_topic_num = total},
                      response.ext_fields);
   return response;
@@ -239,11 +240,11 @@ Answer TopicAdmin::CountTopic(Context& ctx, Request& request) {
   return request.OkWithJson(table);
 }
 
-Answer TopicAdmin::ListSystemTopics(Request& request) {
+Answer TopicAdmin::ListSystemTopics(Context& ctx, Request& request) {
   wire::TopicList list;
-  for (const auto& [name, topic] : topics_.all()) {
+  RMQ_TRY(ForEachInSteps(ctx, topics_.all(), [&](const std::string& name, const auto& /*topic*/) {
     if (topics_.IsSystem(name)) list.topic_list.insert(name);
-  }
+  }));
   return request.OkWithJson(list);
 }
 

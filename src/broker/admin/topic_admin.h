@@ -35,14 +35,14 @@ class TopicAdmin {
         queues_removed_(std::move(queues_removed)),
         traffic_(traffic) {}
 
-  Answer UpdateTopic(Context& ctx, Request& request);      // 17
-  Answer UpdateTopicList(Context& ctx, Request& request);  // 18; 9402 only checks
-  Answer DeleteTopic(Context& ctx, Request& request);      // 215
-  Answer DeleteTopicList(Context& ctx, Request& request);  // 5002
-  Answer ListTopicConfigs(Request& request);               // 21
-  Answer ReadTopicConfig(Request& request);                // 351
-  Answer CountTopic(Context& ctx, Request& request);       // 202, topicStatus
-  Answer ListSystemTopics(Request& request);               // 305
+  Answer UpdateTopic(Context& ctx, Request& request);       // 17
+  Answer UpdateTopicList(Context& ctx, Request& request);   // 18; 9402 only checks
+  Answer DeleteTopic(Context& ctx, Request& request);       // 215
+  Answer DeleteTopicList(Context& ctx, Request& request);   // 5002
+  Answer ListTopicConfigs(Context& ctx, Request& request);  // 21
+  Answer ReadTopicConfig(Request& request);                 // 351
+  Answer CountTopic(Context& ctx, Request& request);        // 202, topicStatus
+  Answer ListSystemTopics(Context& ctx, Request& request);  // 305
 
  private:
   Answer PutTopics(Context& ctx, Request& request, std::vector<wire::TopicConfig> topics);

@@ -202,16 +202,18 @@ remoting::Answer UserAdmin::ReadUser(remoting::Request& request) {
   return response;
 }
 
-remoting::Answer UserAdmin::ListUsers(remoting::Request& request) {
+remoting::Answer UserAdmin::ListUsers(Context& ctx, remoting::Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ListUsersRequestHeader>());
   RMQ_TRY(const bool with_passwords, ShowsPasswords(request));
   std::vector<wire::UserInfo> users;
-  for (const std::string& name : accounts_.Names()) {
-    if (name.contains(header.filter))
-      users.push_back(Describe(*accounts_.Find(name), with_passwords));
-  }
+  RMQ_TRY(accounts_.ForEach(ctx, [&](const Account& account) {
+    if (account.record.name.contains(header.filter))
+      users.push_back(Describe(account, with_passwords));
+  }));
   wire::RemotingCommand response = request.Ok();
-  if (!users.empty()) response.body = Bytes::Copy(wire::EncodeUserInfos(users));
+  if (!users.empty()) {
+    ctx.executor().Offload(ctx, [&] { response.body = Bytes::Copy(wire::EncodeUserInfos(users)); });
+  }
   const Account* inner = accounts_.Find(self_.config.access.inner_user.name);
   if (inner != nullptr && inner->is_inner) {
     response.ext_fields.Set(wire::kInnerUserField, inner->record.name);
@@ -231,18 +233,19 @@ void UserAdmin::Reseal(Context& ctx) {
     RMQ_TRY(record.sealed_password, accounts_.Seal({name, account->password}));
     return catalog_.Commit(ctx, change, {EntryOf(record)}, /*request=*/nullptr);
   };
-  size_t resealed = 0;
-  for (const std::string& name : accounts_.Names()) {
-    const Account* account = accounts_.Find(name);
-    if (account == nullptr || !account->has_old_seal) continue;
+  std::vector<std::string> names;
+  const auto note = [&](const Account& account) {
+    if (account.has_old_seal) names.push_back(account.record.name);
+  };
+  if (!accounts_.ForEach(ctx, note).has_value()) return;
+  for (const std::string& name : names) {
     while (!reseal(name).has_value()) {
       if (!ctx.SleepFor(kResealRetry).has_value()) return;
     }
-    ++resealed;
   }
-  if (resealed > 0) {
+  if (!names.empty()) {
     RMQ_LOG(self_.runtime.log(), kInfo, "broker",
-            "{} passwords are now sealed under the present inner secret", resealed);
+            "{} passwords are now sealed under the present inner secret", names.size());
   }
 }
 
@@ -310,12 +313,12 @@ remoting::Answer UserAdmin::ReadPolicies(remoting::Request& request) {
   return OkWithText(request, account->record.acl);
 }
 
-remoting::Answer UserAdmin::ListPolicies(remoting::Request& request) {
+remoting::Answer UserAdmin::ListPolicies(Context& ctx, remoting::Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ListAclsRequestHeader>());
   std::vector<wire::AclInfo> acls;
-  for (const std::string& name : accounts_.Names()) {
-    wire::AclInfo acl{.subject = "User:" + name,
-                      .policies = accounts_.Find(name)->policies.ToInfos()};
+  RMQ_TRY(accounts_.ForEach(ctx, [&](const Account& account) {
+    wire::AclInfo acl{.subject = "User:" + account.record.name,
+                      .policies = account.policies.ToInfos()};
     for (wire::PolicyInfo& policy : acl.policies) {
       std::erase_if(policy.entries, [&](const wire::PolicyEntryInfo& entry) {
         return !entry.resource.contains(header.resource_filter);
@@ -325,8 +328,10 @@ remoting::Answer UserAdmin::ListPolicies(remoting::Request& request) {
                   [](const wire::PolicyInfo& policy) { return policy.entries.empty(); });
     if (acl.subject.contains(header.subject_filter) && !acl.policies.empty())
       acls.push_back(std::move(acl));
-  }
-  return OkWithText(request, acls.empty() ? "" : wire::EncodeAclInfos(acls));
+  }));
+  std::string text;
+  if (!acls.empty()) ctx.executor().Offload(ctx, [&] { text = wire::EncodeAclInfos(acls); });
+  return OkWithText(request, text);
 }
 
 }  // namespace rmq::broker

@@ -30,12 +30,12 @@ class UserAdmin {
   remoting::Answer SetUser(Context& ctx, remoting::Request& request);
   remoting::Answer DeleteUser(Context& ctx, remoting::Request& request);
   remoting::Answer ReadUser(remoting::Request& request);
-  remoting::Answer ListUsers(remoting::Request& request);
+  remoting::Answer ListUsers(Context& ctx, remoting::Request& request);
 
   remoting::Answer UpdatePolicies(Context& ctx, remoting::Request& request);
   remoting::Answer DeletePolicies(Context& ctx, remoting::Request& request);
   remoting::Answer ReadPolicies(remoting::Request& request);
-  remoting::Answer ListPolicies(remoting::Request& request);
+  remoting::Answer ListPolicies(Context& ctx, remoting::Request& request);
 
   // At a new master: seals under the inner user's secret what is sealed under another.
   void Reseal(Context& ctx);

@@ -60,13 +60,9 @@ bool FilterServers::MustNotServe(std::string_view topic) const {
 }
 
 bool FilterServers::BrokerHasToServe() const {
-  for (const auto& [name, group] : clients_.consumers()) {
-    for (const auto& [topic, subscription] : group.subscriptions) {
-      if (!subscription.class_filter_mode) continue;
-      if (servers_.empty() || MustNotServe(topic)) return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(clients_.class_filtered(), [&](const auto& topic) {
+    return servers_.empty() || MustNotServe(topic.first);
+  });
 }
 
 void FilterServers::Update() {

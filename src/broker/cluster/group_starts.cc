@@ -132,7 +132,7 @@ void GroupStarts::ListGracePeriods(GracePeriods::List& list) const {
     const nanoseconds left = since + kWaitForSilentBroker - self_.runtime.clock().Now();
     if (left < -kWaitForSilentBroker) continue;
     if (HasBegun(std::string(GroupOfKey(key)), std::string(TopicOfKey(key)))) continue;
-    list[std::string(kGroupStartGracePrefix) + key] = {.left = left};
+    list.Add(std::string(kGroupStartGracePrefix) + key, {.left = left});
   }
 }
 

@@ -30,7 +30,7 @@ class JavaTables {
       // Its log may have our records from the time before it took the store over.
       const CommitLogOffset end =
           std::max(node_.log.written(), CommitLogOffset{master_.java_log.end});
-      RMQ_TRY(table->Restore(json.text(), end));
+      RMQ_TRY(table->Restore(ctx, json.text(), end));
       metadata_.log().ChangedOutsideLog();
       taken_[code] = json.text();
     }

@@ -32,6 +32,8 @@ constexpr milliseconds kSuccessorPollInterval{50};
 // Apache's broker looks names up every 2 min.
 constexpr seconds kLookUpPeriod{120};
 constexpr seconds kLookUpTimeout{5};
+// NS-41. With up to this many topics, each change registers them all.
+constexpr size_t kMostTopicsAlwaysRegistered = 256;
 // Of what a frame can hold; a longer text is compressed (BROKER-64).
 constexpr size_t kMaxPlainBody = wire::kMaxFrameSize / 2;
 
@@ -172,10 +174,15 @@ void Registration::AwaitSuccessor(Context& ctx, const std::string& name_server) 
 
 void Registration::KeepRegistered(Context& ctx, const std::string& name_server) {
   std::optional<bool> was_registered;  // nobody has been told yet
+  std::optional<Taken> taken;
+  Tick all_are_due;
   while (ctx.Check().has_value() && IsToKnow(name_server)) {
-    const wire::DataVersion sent = topics_.data_version();
-    const Result<void> registered = RegisterOnce(ctx, name_server);
-    if (registered.has_value() != was_registered) Tell(name_server, registered);
+    if (ctx.Now() >= all_are_due || !client_.Connected(name_server)) taken.reset();
+    const bool sends_all = !taken.has_value();
+    const Result<Taken> registered = Register(ctx, name_server, std::exchange(taken, std::nullopt));
+    const wire::DataVersion sent = registered.value_or(Taken()).version;
+    if (registered.has_value() != was_registered)
+      Tell(name_server, registered.transform([](const Taken&) {}));
     was_registered = registered.has_value();
     RMQ_SOMETIMES("broker: topics change during a registration",
                   registered.has_value() && topics_.data_version() != sent);
@@ -188,7 +195,10 @@ void Registration::KeepRegistered(Context& ctx, const std::string& name_server) 
     // Apache bounds the period to 10 s … 60 s.
     const milliseconds period(
         std::clamp(self_.config.register_name_server_period_ms, 10'000, 60'000));
-    Context until = ctx.WithTimeout(period);
+    if (registered->takes_changes && topics_.all().size() > kMostTopicsAlwaysRegistered)
+      taken = *registered;
+    if (sends_all) all_are_due = ctx.Now() + period;
+    Context until = ctx.WithDeadline(all_are_due);
     Tick next_question = ctx.Now() + kQuestionPeriod;
     // What changed during the call, nobody heard of. What others have lost is not our business.
     while (topics_.data_version() == sent && client_.Connected(name_server) &&
@@ -215,27 +225,28 @@ void Registration::TryConnection(const std::string& name_server) {
                     [](const Result<wire::RemotingCommand>&) {});
 }
 
-// With very many topics this takes a while: it is done once for all, beside everything else.
-Result<Registration::Encoded> Registration::EncodedTopics(Context& ctx) {
-  if (encoded_.has_value() && encoded_->version == topics_.data_version()) return *encoded_;
-  const wire::TopicConfigSerializeWrapper topics = topics_.ForRegistration();
+// With very many topics this takes a while, so it is done beside the executor.
+Result<Registration::Encoded> Registration::Encode(Context& ctx,
+                                                   wire::TopicConfigSerializeWrapper topics) const {
+  Encoded encoded{
+      .version = topics.data_version, .body = {}, .compressed = self_.config.compressed_register};
   wire::RegisterBrokerBody body;
   body.filter_server_list = filter_servers_.listed();
   body.topic_config_serialize_wrapper.data_version = topics.data_version;
-  body.topic_config_serialize_wrapper.topic_config_table = topics.topic_config_table;
-  Encoded encoded{
-      .version = topics.data_version, .body = {}, .compressed = self_.config.compressed_register};
+  body.topic_config_serialize_wrapper.topic_config_table = std::move(topics.topic_config_table);
   Result<std::string> text;
   ctx.executor().Offload(ctx, [&] {
     text = wire::EncodeRegisterBrokerBody(body, encoded.compressed);
-    if (encoded.compressed || !text.has_value() || text->size() <= kMaxPlainBody) return;
-    encoded.compressed = true;
-    text = wire::EncodeRegisterBrokerBody(body, encoded.compressed);
+    if (!encoded.compressed && text.has_value() && text->size() > kMaxPlainBody) {
+      encoded.compressed = true;
+      text = wire::EncodeRegisterBrokerBody(body, encoded.compressed);
+    }
+    body = {};
+    if (!text.has_value()) return;
+    encoded.body = Bytes::Copy(*text);
+    encoded.body_crc32 = static_cast<int32_t>(wire::MessageBodyCrc(encoded.body.view()));
   });
   if (!text.has_value()) return Fail(text.error());
-  encoded.body = Bytes::Copy(*text);
-  encoded.body_crc32 = static_cast<int32_t>(wire::MessageBodyCrc(encoded.body.view()));
-  encoded_ = encoded;
   return encoded;
 }
 
@@ -262,9 +273,25 @@ wire::RemotingCommand Registration::RegisterRequest(const Encoded& topics) const
   return request;
 }
 
-Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_server) {
+Result<Registration::Taken> Registration::Register(Context& ctx, const std::string& name_server,
+                                                   std::optional<Taken> before) {
   Context timed = ctx.WithTimeout(milliseconds(self_.config.register_broker_timeout_ms));
-  RMQ_TRY(const Encoded topics, EncodedTopics(timed));
+  if (auto changes = before.and_then(
+          [&](const Taken& taken) { return topics_.ChangesForRegistration(taken.version); })) {
+    RMQ_TRY(const Encoded encoded, Encode(timed, *std::move(changes)));
+    Result<Taken> taken = Send(timed, name_server, encoded, before->version);
+    if (taken.has_value() || taken.error().code() != ErrorCode::kRejected) return taken;
+  }
+  if (!encoded_.has_value() || encoded_->version != topics_.data_version()) {
+    RMQ_TRY(wire::TopicConfigSerializeWrapper topics, topics_.ForRegistration(timed));
+    RMQ_TRY(encoded_, Encode(timed, std::move(topics)));
+  }
+  return Send(timed, name_server, Encoded(*encoded_), std::nullopt);
+}
+
+Result<Registration::Taken> Registration::Send(Context& ctx, const std::string& name_server,
+                                               const Encoded& topics,
+                                               std::optional<wire::DataVersion> changes_since) {
   // Sent first, so that a long registration does not delay its answer.
   if (client_.Connected(name_server)) TryConnection(name_server);
   runtime::Gate asking;
@@ -273,8 +300,11 @@ Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_se
     while (own.SleepFor(kQuestionPeriod + transfer).has_value()) TryConnection(name_server);
   });
   wire::RemotingCommand request = RegisterRequest(topics);
+  if (changes_since.has_value()) {
+    request.ext_fields.Set(wire::kChangesSinceField, wire::ToJson(*changes_since));
+  }
   const ServerTrust::Challenge challenge = trust_.Ask(Callee::kService, name_server, request);
-  auto answer = client_.Call(timed, name_server, std::move(request));
+  auto answer = client_.Call(ctx, name_server, std::move(request));
   asking.Close(ctx);
   RMQ_TRY(const auto response, std::move(answer));
   if (response.response_code() != wire::ResponseCode::kSuccess) {
@@ -286,7 +316,8 @@ Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_se
       trust_.Check(challenge, response).has_value()) {
     topics_.MarkInOrder(in_order->table);
   }
-  return {};
+  return Taken{.version = topics.version,
+               .takes_changes = response.ext_fields.Find(wire::kTakesChangesField).has_value()};
 }
 
 void Registration::Unregister(Context& ctx, const std::string& name_server) const {

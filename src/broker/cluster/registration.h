@@ -1,5 +1,6 @@
 // Registration keeps the broker known to every NameServer: all its topics every
-// registerNameServerPeriod, at once after a topic changed, and soon after a NameServer came back.
+// registerNameServerPeriod, at once after a topic changed, and soon after a NameServer came back. A
+// broker with many topics tells our NameServers of a change without the other topics.
 //
 // One fiber for each NameServer, so that a dead one delays no other (museum M25).
 #pragma once
@@ -77,8 +78,16 @@ class Registration {
     bool compressed = false;
   };
   void TryConnection(const std::string& name_server);
-  Result<void> RegisterOnce(Context& ctx, const std::string& name_server);
-  Result<Encoded> EncodedTopics(Context& ctx);
+  // What a NameServer has taken.
+  struct Taken {
+    wire::DataVersion version;
+    bool takes_changes = false;
+  };
+  // `before` is empty if the NameServer is to get all topics.
+  Result<Taken> Register(Context& ctx, const std::string& name_server, std::optional<Taken> before);
+  Result<Taken> Send(Context& ctx, const std::string& name_server, const Encoded& topics,
+                     std::optional<wire::DataVersion> changes_since);
+  Result<Encoded> Encode(Context& ctx, wire::TopicConfigSerializeWrapper topics) const;
   wire::RemotingCommand RegisterRequest(const Encoded& topics) const;
 
   const LocalBroker& self_;

@@ -52,6 +52,8 @@ class FakeNameServer final : public remoting::RequestHandler {
   std::string order_topics;  // the body of its answers to registrations
   bool silent = false;
   bool closes = false;
+  bool takes_changes = false;
+  bool refuses_changes = false;
 
   void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
                      RemotingCommand request) override {
@@ -73,6 +75,10 @@ class FakeNameServer final : public remoting::RequestHandler {
     } else {
       RemotingCommand response = wire::MakeResponse(request, answer);
       response.body = Bytes::Copy(order_topics);
+      if (takes_changes) response.ext_fields.Set(wire::kTakesChangesField, true);
+      if (refuses_changes && request.ext_fields.Find(wire::kChangesSinceField).has_value()) {
+        response = wire::MakeResponse(request, ResponseCode::kQueryNotFound);
+      }
       connection->Reply(request, std::move(response));
     }
   }
@@ -88,6 +94,27 @@ class FakeNameServer final : public remoting::RequestHandler {
 
 const std::map<std::string, wire::TopicConfig>& TopicsOf(const FakeNameServer& server) {
   return server.last_body.topic_config_serialize_wrapper.topic_config_table;
+}
+
+// NS-41. The second NameServer is Apache's.
+SIM_TEST(Registration, OfALargeTableHasOnlyTheChangesIfTheNameServerTakesThem) {
+  FakeNameServer ours(ctx, sim, 9876);
+  FakeNameServer apaches(ctx, sim, 9877);
+  ours.takes_changes = true;
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(
+      broker.StartAndWait(ctx, {{"namesrvAddr", ours.address() + ";" + apaches.address()}}));
+  for (int i = 0; i < 300; ++i) client.Ask(broker, CreateTopicRequest(fmt::format("t{}", i)));
+  EXPECT_THAT(TopicsOf(ours), testing::ElementsAre(testing::Key("t299")));
+  EXPECT_GT(TopicsOf(apaches).size(), 300U);
+
+  ctx.SleepFor(seconds(30)).value();
+  EXPECT_GT(TopicsOf(ours).size(), 300U);
+  ours.refuses_changes = true;
+  client.Ask(broker, CreateTopicRequest("last"));
+  EXPECT_GT(TopicsOf(ours).size(), 300U);
+  EXPECT_TRUE(TopicsOf(ours).contains("last"));
 }
 
 // BROKER-41.
@@ -256,8 +283,9 @@ SIM_TEST(Registration, OfVeryManyTopicsFitsAFrame) {
   FakeNameServer server(ctx, sim, 9876);
   TestBroker broker(sim);
   broker.disk().WriteFile("store/config/topics.json", topics + "}}");
-  ASSERT_TRUE(broker.StartAndWait(ctx, {{"namesrvAddr", server.address()}}));
-  ctx.SleepFor(seconds(1)).value();
+  broker.Start({{"namesrvAddr", server.address()}});
+  broker.process().set_step_bound({.most_work = 3 * kCount});  // A start takes one step (STEP-2).
+  ctx.SleepFor(seconds(2)).value();
   ASSERT_EQ(server.times.size(), 1U);
   EXPECT_TRUE(server.last.compressed);
   EXPECT_GT(TopicsOf(server).size(), kCount);

@@ -110,7 +110,7 @@ class Replication final : private ha::Host {
   Result<raft::HeartbeatReply> CallController(Context& ctx, const std::string& address,
                                               const raft::Heartbeat& heartbeat) override;
   int64_t StateId() const override { return metadata_.log().state_id(); }
-  Bytes TakeSnapshot(Context& ctx) override { return metadata_.TakeSnapshot(ctx); }
+  Result<Bytes> TakeSnapshot(Context& ctx) override { return metadata_.TakeSnapshot(ctx); }
   Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) override {
     return metadata_.InstallSnapshot(ctx, snapshot);
   }

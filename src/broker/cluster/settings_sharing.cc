@@ -135,7 +135,7 @@ config::Settings::Answer SettingsSharing::Update(Context& ctx, std::string_view 
       MetadataLog::Await(timed, log_.Begin({table_.Encode({.put = entries})}, Flush::kSync));
   if (shared.has_value()) {
     // META-5: an unsaved record would keep the files that a shorter retention is to free.
-    metadata_.TrySave(ctx);
+    metadata_.SaveIfDue(ctx);
     replication.AwaitSlaves(timed, log_.applied_offset());
     return answer;
   }

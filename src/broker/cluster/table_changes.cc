@@ -84,7 +84,7 @@ Result<void> OperatorChange::PurgeDeletedTopics(Context& ctx) {
 
 void OperatorChange::Publish(Context& ctx) {
   guard_.reset();
-  if (needs_saving_) owner_.metadata_.TrySave(ctx);
+  if (needs_saving_) owner_.metadata_.SaveIfDue(ctx);
   // A registration on its way would bring a deleted topic back to a NameServer that forgets it
   // next.
   owner_.AwaitSlavesAndNameServers(ctx);

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <memory>
+#include <utility>
 
 #include "base/ids.h"
 #include "base/result.h"
 #include "remoting/request.h"
+#include "runtime/executor.h"
+#include "wire/json_bean.h"
 
 namespace rmq::broker {
 
@@ -20,5 +23,15 @@ wire::RemotingCommand RefuseFor(const Request& request, const Error& error);
 // BROKER-25: the answer when no message can be read at the offset that the request names.
 wire::RemotingCommand RefuseWithoutMessage(const Request& request, CommitLogOffset offset,
                                            const Error& error);
+
+// As Request::OkWithJson, for a body that holds a whole table. It is encoded and freed beside the
+// executor.
+template <typename Body>
+wire::RemotingCommand OkWithLargeJson(Context& ctx, const Request& request, Body body) {
+  wire::RemotingCommand response = request.Ok();
+  ctx.executor().Offload(
+      ctx, [&] { response.body = Bytes::Copy(wire::ToJson(std::exchange(body, {}))); });
+  return response;
+}
 
 }  // namespace rmq::broker

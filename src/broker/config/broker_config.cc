@@ -330,10 +330,11 @@ void AddConsumeKeys(ConfigSchema& schema, BrokerConfig& c) {
               "disables a consumer group.",
               "bytes"},
              {.min = 1});
-  schema.Add("flushConsumerOffsetInterval", c.flush_consumer_offset_interval_ms,
-             c.followers.persistence,
-             {"How often changed consumer offsets are written to their file.", "ms"},
-             {.min = 1, .max = kLongestMs});
+  schema.Add(
+      "flushConsumerOffsetInterval", c.flush_consumer_offset_interval_ms, c.followers.persistence,
+      {"How often changed consumer offsets are written to their file, if the tables are small.",
+       "ms"},
+      {.min = 1, .max = kLongestMs});
 }
 
 void AddPopKeys(ConfigSchema& schema, BrokerConfig& c) {

@@ -271,8 +271,8 @@ void MixedPulls::ListGracePeriods(GracePeriods::List& list) const {
   const Tick now = self_.runtime.clock().Now();
   for (const auto& [queue, progress] : owed_.progresses()) {
     if (!progress.wait.has_value() || !progress.wait->since.has_value()) continue;
-    list[GraceNameOfWait(queue)] = {.left = milliseconds(self_.config.max_wait_for_member_ms) -
-                                            (now - progress.wait->since.value_or(now))};
+    list.Add(GraceNameOfWait(queue), {.left = milliseconds(self_.config.max_wait_for_member_ms) -
+                                              (now - progress.wait->since.value_or(now))});
   }
 }
 

@@ -50,7 +50,7 @@ Result<void> VisitByUniqueKeys(Context& ctx, store::MessageStore& store, std::st
             store.Get(ctx, {.topic = topic, .queue_id = queue_id, .from = at}));
     visit_all(got.messages);
     at = std::max(got.next_begin, at + 1);
-    RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.AwaitTurn());
   }
   return {};
 }

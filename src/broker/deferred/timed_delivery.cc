@@ -15,6 +15,7 @@
 #include "broker/intake/waiting_message.h"
 #include "broker/stats/storage_labels.h"
 #include "runtime/log_event.h"
+#include "runtime/steps.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -247,14 +248,14 @@ Result<void> TimedDelivery::Measure(Context& ctx, Context& /*reading*/, metrics:
     return StorageLabels(metrics::Labels({{"topic", topic}}));
   };
   auto& waiting = page.Gauge("rocketmq_timing_messages", "Timed messages that wait.");
-  RMQ_TRY(metrics::ForEachInTurns(ctx, timers_->counts().table(), [&](auto& topic, auto& count) {
+  RMQ_TRY(ForEachInSteps(ctx, timers_->counts().table(), [&](auto& topic, auto& count) {
     waiting.Add(count.count, labels(topic));
   }));
   auto& set = page.Counter("rocketmq_timer_enqueue_total", "Timed messages taken.");
   auto& delivered = page.Counter("rocketmq_timer_dequeue_total", "Timed messages delivered.");
   auto& delays = page.Distribution("rocketmq_delay_message_latency_seconds",
                                    "How long timed messages were to wait.");
-  return metrics::ForEachInTurns(ctx, stats_.traffic.timed(), [&](auto& topic, auto& timed) {
+  return ForEachInSteps(ctx, stats_.traffic.timed(), [&](auto& topic, auto& timed) {
     set.Add(timed.delay_seconds.count(), labels(topic));
     delivered.Add(timed.delivered, labels(topic));
     delays.Add(timed.delay_seconds, labels(topic));

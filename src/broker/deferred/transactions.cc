@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/assert.h"
 #include "base/buggify.h"
@@ -13,6 +14,7 @@
 #include "broker/common/wait_until_readable.h"
 #include "broker/intake/timed_message.h"
 #include "broker/intake/waiting_message.h"
+#include "runtime/steps.h"
 #include "wire/inspection.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
@@ -29,6 +31,11 @@ namespace {
 constexpr std::string_view kDoneTag = "d";
 constexpr seconds kPauseAfterFailedMark{1};
 constexpr milliseconds kLookAtFlush{20};
+// META-30. A new master counts the checks of the others from 0, so those get more checks, not
+// fewer.
+constexpr int kMostTransactionsWithGracePeriods = 1000;
+constexpr size_t kHalvesReadAtOnce = 1024;
+constexpr int64_t kRowsOfARead = 32;
 
 // Numbers as "12,13,": of a mark, or of one property.
 std::vector<int64_t> NumbersOf(std::string_view text) {
@@ -77,6 +84,11 @@ milliseconds TimeOfAllChecks(const BrokerConfig& config) {
   const int64_t count = std::max<int64_t>(config.transaction_check_max, 0);
   return milliseconds(count * std::min(config.transaction_check_interval_ms,
                                        kLongestMs / std::max<int64_t>(count, 1)));
+}
+
+auto OldestOf(auto& open) {
+  return std::ranges::subrange(open.first(), open.end()) |
+         std::views::take(kMostTransactionsWithGracePeriods);
 }
 
 // The grace period up to the next check of the half message at `at`.
@@ -134,6 +146,12 @@ struct Transactions::UnmarkedHalves {
   void ListUpTo(int64_t last) {
     for (; next <= last && next < end; ++next) listed.insert(listed.end(), next);
   }
+  // `end` or more: there is none.
+  [[nodiscard]] int64_t FirstFrom(int64_t half) const {
+    if (half >= next) return half;
+    const auto found = listed.lower_bound(half);
+    return found == listed.end() ? next : *found;
+  }
 };
 
 Result<void> Transactions::Load(Context& ctx) {
@@ -151,14 +169,18 @@ Result<void> Transactions::Load(Context& ctx) {
 }
 
 Result<void> Transactions::LoadHalves(Context& ctx, UnmarkedHalves& halves) {
-  halves.ListUpTo(halves.end);
-  for (const int64_t half : halves.listed) {
-    const auto unit = store_.UnitAt(ctx, wire::kTransHalfTopic, 0, QueueOffset{half});
-    if (unit.has_value()) {
-      open_[half] = {.at = unit->offset, .since = started_, .due = started_, .is_old = true};
-    } else if (unit.error().code() != ErrorCode::kNotFound) {
-      return Fail(unit.error());
+  for (int64_t from = halves.FirstFrom(0); from < halves.end; from = halves.FirstFrom(from)) {
+    RMQ_TRY(const std::vector<store::ConsumeQueueUnit> units,
+            store_.UnitsFrom(ctx, wire::kTransHalfTopic, 0, QueueOffset{from}, kHalvesReadAtOnce));
+    if (units.empty()) ++from;  // It has expired.
+    for (const store::ConsumeQueueUnit& unit : units) {
+      const int64_t half = from++;
+      if (unit.hole() || half >= halves.end || halves.FirstFrom(half) != half) continue;
+      open_.insert_or_assign(
+          open_.end(), half,
+          Half{.at = unit.offset, .since = started_, .due = started_, .is_old = true});
     }
+    RMQ_TRY(ctx.Pace(1 + std::ssize(units)));
   }
   return {};
 }
@@ -181,6 +203,7 @@ Result<void> Transactions::LoadMarks(Context& ctx, UnmarkedHalves& unmarked) {
       if (!halves.empty()) {
         marks_.push_back({.offset = mark.queue_offset, .last_half = std::ranges::max(halves)});
       }
+      RMQ_TRY(ctx.Pace(std::ssize(halves)));
     }
     at = std::max(got.next_begin, at + 1);
   }
@@ -406,31 +429,41 @@ Result<void> Transactions::Measure(Context& ctx, Context& reading, metrics::Page
   auto& rollbacks = page.Counter("rocketmq_rollback_messages_total", "Transactions rolled back.");
   auto& times = page.Distribution("rocketmq_finish_message_latency_milliseconds",
                                   "How long transactions were open: in seconds, as in Apache's.");
-  std::map<std::string, int64_t> counts;
+  RMQ_TRY(CountByTopic(ctx, reading));
+  std::erase_if(open_counts_, [](const auto& count) { return count.second == 0; });
+  std::map<std::string, int64_t> counts = open_counts_;
+  const int64_t unread =
+      std::ssize(open_) - std::ranges::fold_left(counts | std::views::values, 0L, std::plus());
+  if (unread > 0) counts[""] = unread;
   const auto& transacted = stats_.traffic.transacted();
-  RMQ_TRY(metrics::ForEachInTurns(ctx, transacted, [&](const auto& topic, const auto& ended) {
+  RMQ_TRY(ForEachInSteps(ctx, transacted, [&](const auto& topic, const auto& ended) {
     const std::string labels = metrics::Labels({{"topic", topic}});
     commits.Add(ended.committed, labels);
     rollbacks.Add(ended.open_seconds.count() - ended.committed, labels);
     times.Add(ended.open_seconds, labels);
-    counts[topic] = 0;
-  }));
-  RMQ_TRY(metrics::ForEachInTurns(ctx, open_, [&](int64_t offset, const Half& half) {
-    ++counts[half.topic.empty() ? ReadTopic(reading, offset) : half.topic];
+    counts.try_emplace(topic, 0);
   }));
   auto& open = page.Gauge("rocketmq_half_messages", "Open transactions.");
   for (const auto& [topic, count] : counts) open.Add(count, metrics::Labels({{"topic", topic}}));
   return {};
 }
 
-std::string Transactions::ReadTopic(Context& reading, int64_t half) {
-  if (!reading.Check().has_value()) return {};
-  const Bytes record = store_.MessageAt(reading, open_.at(half).at).value_or(Bytes());
-  const auto message = wire::DecodeStoredMessage(record.view());
-  if (!message.has_value()) return {};
-  std::string topic(RealTopicOf(*message));
-  if (const auto open = open_.find(half); open != open_.end()) open->second.topic = topic;
-  return topic;
+// Reads the topics of the transactions that have come since the last call, until `reading` ends.
+Result<void> Transactions::CountByTopic(Context& ctx, Context& reading) {
+  for (auto next = open_.upper_bound(counted_until_); next != open_.end();
+       next = open_.upper_bound(counted_until_)) {
+    const int64_t half = next->first;
+    const Bytes record = store_.MessageAt(reading, next->second.at).value_or(Bytes());
+    if (!reading.Check().has_value()) break;
+    counted_until_ = half;
+    const auto message = wire::DecodeStoredMessage(record.view());
+    const auto open = open_.find(half);
+    if (message.has_value() && open != open_.end() && open->second.count_of_topic == nullptr) {
+      open->second.count_of_topic = &++open_counts_[std::string(RealTopicOf(*message))];
+    }
+    RMQ_TRY(ctx.Pace(kRowsOfARead));
+  }
+  return {};
 }
 
 void Transactions::Ended(int64_t half, std::string_view topic, WallTime stored, bool committed) {
@@ -442,7 +475,7 @@ void Transactions::Ended(int64_t half, std::string_view topic, WallTime stored, 
 void Transactions::Done(int64_t half) {
   RMQ_ASSERT(!open_.at(half).ending);
   RMQ_SIM_ASSERT(!unmarked_.contains(half));  // A transaction ends once.
-  open_.erase(half);
+  if (int64_t* count = open_.extract(half).mapped().count_of_topic) --*count;
   unmarked_.insert(half);
   const size_t digits = fmt::formatted_size("{},", half);
   if (unmarked_.size() * digits >= static_cast<size_t>(self_.config.transaction_op_msg_max_size)) {
@@ -453,7 +486,7 @@ void Transactions::Done(int64_t half) {
 // --- producers that say nothing ---
 
 void Transactions::ResumeGracePeriods() {
-  for (auto& [offset, half] : open_) {
+  for (auto& [offset, half] : OldestOf(open_)) {
     half.is_too_old = grace_periods_.Find(GraceNameOfAge(half.at)).has_value();
     const auto period = grace_periods_.Find(GraceNameOfCheck(half.at));
     if (!period.has_value()) continue;
@@ -464,14 +497,14 @@ void Transactions::ResumeGracePeriods() {
 
 void Transactions::ListGracePeriods(GracePeriods::List& list) const {
   const Tick now = self_.runtime.clock().Now();
-  for (const auto& [offset, half] : open_) {
+  for (const auto& [offset, half] : OldestOf(open_)) {
     if (half.asked > 0) {
       const nanoseconds left = half.absent_group.empty() ? half.due - now : nanoseconds(0);
-      list[GraceNameOfCheck(half.at)] = {.left = left, .count = half.asked};
+      list.Add(GraceNameOfCheck(half.at), {.left = left, .count = half.asked});
     }
     if (!half.is_too_old) continue;
     const std::string name = GraceNameOfAge(half.at);
-    list[name] = {.left = grace_periods_.Left(name, TimeOfAllChecks(self_.config))};
+    list.Add(name, {.left = grace_periods_.Left(name, TimeOfAllChecks(self_.config))});
   }
 }
 
@@ -489,19 +522,17 @@ void Transactions::CheckPeriodically(Context& ctx) {
     if (!ctx.SleepFor((interval + nanoseconds(steps - 1)) / steps).has_value()) return;
     const Tick now = ctx.Now();
     if (now >= next_round_) next_round_ = now + interval;
-    for (int64_t last = -1;;) {
-      const auto next = std::find_if(open_.upper_bound(last), open_.end(),
-                                     [&](const auto& open) { return IsDue(open.second, now); });
-      if (next == open_.end()) break;
-      last = next->first;
-      next->second.due = now + interval;
-      next->second.absent_group.clear();
-      const Result<void> checked = Check(ctx, last);
-      if (!ctx.Check().has_value()) return;
-      if (checked.has_value()) continue;
-      RMQ_LOG(self_.runtime.log(), kWarn, "broker", "half message {} can't be checked: {}", last,
+    const auto check_if_due = [&](int64_t offset, Half& half) {
+      if (!IsDue(half, now)) return;
+      half.due = now + interval;
+      half.absent_group.clear();
+      const Result<void> checked = Check(ctx, offset);
+      ctx.Spend(kRowsOfARead);
+      if (checked.has_value() || !ctx.Check().has_value()) return;
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker", "half message {} can't be checked: {}", offset,
               checked.error().ToString());
-    }
+    };
+    if (!ForEachInSteps(ctx, open_, check_if_due).has_value()) return;
   }
 }
 
@@ -569,7 +600,7 @@ Answer Transactions::Inspect(Request& request) const {
   constexpr size_t kMostShown = 50;
   std::vector<wire::InspectedTransaction> oldest;
   const auto from = NumbersOf(request.command().ext_fields.Find("from").value_or(""));
-  auto half = from.empty() ? open_.begin() : open_.lower_bound(from.front());
+  auto half = from.empty() ? open_.first() : open_.lower_bound(from.front());
   for (; half != open_.end() && oldest.size() < kMostShown; ++half) {
     oldest.push_back({half->first, half->second.asked});
   }
@@ -673,13 +704,13 @@ Result<void> Transactions::WriteMark(Context& ctx) {
   return {};
 }
 
-// The group's offsets are written to consumerOffset.json, which is durable at once: they must not
-// speak of marks that a power cut may take.
+// The group's offsets are written to the snapshot of the tables, which is durable at once: they
+// must not speak of marks that a power cut may take.
 void Transactions::NoteProgress() {
   const store::StoreStats stats = store_.Stats();
   if (progress_.has_value() && stats.flushed_offset >= progress_->log_end) {
     // The next start skips the half messages in front of this offset.
-    RMQ_SIM_ASSERT(open_.empty() || progress_->half.value <= open_.begin()->first);
+    RMQ_SIM_ASSERT(open_.empty() || progress_->half.value <= open_.first()->first);
     RMQ_SIM_ASSERT(unmarked_.empty() || progress_->half.value <= *unmarked_.begin());
     offsets_.Commit(wire::kTransGroup, wire::kTransHalfTopic, 0, progress_->half);
     offsets_.Commit(wire::kTransGroup, wire::kTransOpHalfTopic, 0, progress_->op);
@@ -688,7 +719,7 @@ void Transactions::NoteProgress() {
   if (progress_.has_value()) return;
   RMQ_SIM_ASSERT(open_.empty() || open_.rbegin()->first < next_half_);
   int64_t done = next_half_;
-  if (!open_.empty()) done = std::min(done, open_.begin()->first);
+  if (!open_.empty()) done = std::min(done, open_.first()->first);
   if (!unmarked_.empty()) done = std::min(done, *unmarked_.begin());
   const auto half = offsets_.Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
   if (half == QueueOffset{done} || (done == 0 && !half.has_value())) return;
@@ -715,7 +746,7 @@ void Transactions::Finish(Context& ctx) {
 }
 
 CommitLogOffset Transactions::OldestNeeded() const {
-  return open_.empty() ? CommitLogOffset{INT64_MAX} : open_.begin()->second.at;
+  return open_.empty() ? CommitLogOffset{INT64_MAX} : open_.first()->second.at;
 }
 
 }  // namespace rmq::broker

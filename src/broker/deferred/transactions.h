@@ -20,6 +20,7 @@
 #include <set>
 #include <string>
 
+#include "base/rows.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/deferred/background_service.h"
@@ -71,8 +72,8 @@ class Transactions final : public BackgroundService {
   // Open ones whose topic can't be read before `reading` ends count for the topic "".
   Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page) override;
 
-  // The count and the time of the checks go on through a change of master (META-30). Call the first
-  // between Load and Start.
+  // The count and the time of the checks go on through a change of master, for the oldest
+  // transactions (META-30). Call the first between Load and Start.
   void ResumeGracePeriods();
   void ListGracePeriods(GracePeriods::List& list) const;
 
@@ -100,7 +101,7 @@ class Transactions final : public BackgroundService {
     bool ending = false;       // its message is on its way to its queue
     bool is_too_old = false;   // BROKER-84: it waits only for producers to connect
     std::string absent_group;  // the producer group, if the last check has found no member of it
-    std::string topic;         // empty until a scrape has read it
+    int64_t* count_of_topic = nullptr;  // in `open_counts_`; null until a scrape has read its topic
   };
   // A message of the op topic: the half messages that it names are done with.
   struct Mark {
@@ -126,7 +127,7 @@ class Transactions final : public BackgroundService {
   void Ended(int64_t half, std::string_view topic, WallTime stored, bool committed);
   void StopEnding(int64_t half);
   nanoseconds AgeOf(const Half& half, WallTime stored) const;
-  std::string ReadTopic(Context& reading, int64_t half);
+  Result<void> CountByTopic(Context& ctx, Context& reading);
 
   Result<store::MessageToStore> FinalMessage(const wire::StoredMessage& half) const;
   Result<bool> EndedEarlier(Context& ctx, const wire::StoredMessage& half);
@@ -167,12 +168,14 @@ class Transactions final : public BackgroundService {
   Guard& guard_;
   const Tick started_;
   const WallTime started_wall_;
-  Tick next_round_;                       // New transactions are checked together.
-  std::optional<EarlierCopies> earlier_;  // from Load on
-  std::map<int64_t, Half> open_;          // by offset in the half topic
-  std::set<int64_t> unmarked_;            // done with, and not in the op topic yet
-  std::deque<Mark> marks_;                // that the next start would have to read
-  int64_t next_half_ = 0;                 // offset of the next half message
+  Tick next_round_;                             // New transactions are checked together.
+  std::optional<EarlierCopies> earlier_;        // from Load on
+  Rows<int64_t, Half> open_;                    // by offset in the half topic
+  std::map<std::string, int64_t> open_counts_;  // by topic
+  int64_t counted_until_ = -1;                  // the last offset that `open_counts_` covers
+  std::set<int64_t> unmarked_;                  // done with, and not in the op topic yet
+  std::deque<Mark> marks_;                      // that the next start would have to read
+  int64_t next_half_ = 0;                       // offset of the next half message
   std::optional<Progress> progress_;
   runtime::Condition many_unmarked_;
   runtime::Condition settled_;  // a half is no longer `ending`, or `reopening_` is over

@@ -33,7 +33,7 @@ Result<void> ExpiringLeases::DeadLetter(Context& ctx, std::string_view topic,
   for (const LeasedQueue& queue : QueuesOf(topic)) {
     if (metadata_.groups().FindAdmitted(GroupOfKey(queue.key)) == nullptr) continue;
     RMQ_TRY(DeadLetterOf(ctx, queue, floor));
-    RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.AwaitTurn());
   }
   return {};
 }

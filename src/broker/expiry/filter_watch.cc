@@ -97,7 +97,7 @@ void FilterWatch::ListGracePeriods(GracePeriods::List& list) const {
     for (const auto& [topic, filters] : group->topics) {
       for (const auto& [key, filter] : filters.filters) {
         if (!filter.left_at.has_value()) continue;
-        list[GraceNameOfFilter(name, topic, key)] = {.left = grace - (now - *filter.left_at)};
+        list.Add(GraceNameOfFilter(name, topic, key), {.left = grace - (now - *filter.left_at)});
       }
     }
   }

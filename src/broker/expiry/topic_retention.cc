@@ -100,11 +100,13 @@ void TopicRetention::Run(Context& ctx) {
   MessageAges ages(self_, store_);
   do {
     std::vector<std::pair<std::string, milliseconds>> times;
-    for (const auto& [name, topic] : metadata_.topics().all()) {
+    const auto note = [&](const std::string& name, const wire::TopicConfig& topic) {
       const milliseconds time = wire::ReserveTimeOf(topic.attributes);
       if (time.count() > 0 && !metadata_.topics().IsSystem(name)) times.emplace_back(name, time);
-    }
+    };
+    if (!ForEachInSteps(ctx, metadata_.topics().all(), note).has_value()) return;
     for (const auto& [topic, time] : times) {
+      if (!ctx.Pace().has_value()) return;
       const Result<void> expired = Expire(ctx, ages, topic, time);
       if (expired.has_value() || !ctx.Check().has_value()) continue;
       RMQ_LOG(self_.runtime.log(), kWarn, "broker",

@@ -121,19 +121,25 @@ std::optional<WallTime> Accounts::FormerPasswordEnd(const Account& account) cons
   return runtime_.clock().WallNow() < end ? std::optional(end) : std::nullopt;
 }
 
-std::set<std::string> Accounts::Names() const {
-  std::set<std::string> names = {config_.first_user.name};
+Result<void> Accounts::ForEach(Context& ctx, const std::function<void(const Account&)>& visit) {
+  constexpr int64_t kRowsOfAnAccount = 16;  // Its password may have to be unsealed.
+  std::set<std::string> names = {config_.first_user.name, config_.inner_user.name};
   for (const auto& [name, account] : config_.acl_files.accounts()) names.insert(name);
-  for (const auto& [name, record] : table_.all()) {
-    if (record.deleted) {
-      names.erase(name);
-    } else {
-      names.insert(name);
-    }
+  RMQ_TRY(ForEachInSteps(ctx, table_.all(),
+                         [&](const std::string& name, const UserRecord&) { names.insert(name); }));
+  for (const std::string& name : names) {
+    if (const Account* account = Find(name)) visit(*account);
+    RMQ_TRY(ctx.Pace(kRowsOfAnAccount));
   }
-  if (IsConfigured(config_.inner_user.name)) names.insert(config_.inner_user.name);
-  names.erase("");
-  return names;
+  return {};
+}
+
+void Accounts::TableChanged(const std::string& user) {
+  if (user.empty()) {
+    known_.clear();
+  } else {
+    known_.erase(user);
+  }
 }
 
 Result<std::string> Accounts::Seal(const access::Credentials& user) {

@@ -2,6 +2,7 @@
 // table. One executor. Rules: ACCESS-8, ACCESS-12.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,7 +21,7 @@ struct Account {
   UserRecord record;
   std::string password;                   // empty: it can't be unsealed
   std::optional<access::SigningKey> key;  // of the password
-  // The same for other executors. Each change of the users makes a new one.
+  // The same for other executors. Each change of the user makes a new one.
   wire::SignatureCheckPtr signature_check;
   // Of record.former_password, also after its end. Empty: none, or it can't be unsealed.
   std::string former_password;
@@ -40,11 +41,13 @@ class Accounts {
   Account* Find(std::string_view name);
   // What the user would be if the table had this record.
   [[nodiscard]] Account AccountOf(const UserRecord& record) const;
-  [[nodiscard]] std::set<std::string> Names() const;
+  // Calls `visit` for each user, in the order of their names and in steps. It must not suspend.
+  Result<void> ForEach(Context& ctx, const std::function<void(const Account&)>& visit);
   [[nodiscard]] bool IsConfigured(std::string_view name) const {
     return Configured(name).has_value();
   }
-  void TableChanged() { known_.clear(); }
+  // Empty: any user may have changed.
+  void TableChanged(const std::string& user);
   // These accounts of the ACL files have come, gone or changed (ACCESS-34).
   void FilesChanged(const std::set<std::string>& names);
 

@@ -74,8 +74,8 @@ Guard::Guard(runtime::Runtime& runtime, const BrokerConfig& config, Metadata& ta
       log_(runtime, "broker", config.access.log_only),
       limits_(config.access, tables.stored_bytes()) {
   if (!config.access.inner_user.empty()) spare_key_.emplace(config.access.former_inner_secret);
-  tables.users().WhenChanged([this] {
-    accounts_.TableChanged();
+  tables.users().WhenChanged([this](const std::string& user) {
+    accounts_.TableChanged(user);
     if (changed_) changed_();
   });
 }

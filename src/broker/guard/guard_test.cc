@@ -863,7 +863,7 @@ SIM_TEST(Guard, UsersOutliveAKillAndNoSecretIsStoredOrShown) {
   }
   EXPECT_NE(b.CodeOf(kRoot, ConfigRequest("authenticationEnabled=false")), kServed);
   ASSERT_TRUE(b.broker.StopAndWait(ctx));
-  for (const char* file : {"/store/config/users.json", "/store/commitlog/00000000000000000000"}) {
+  for (const char* file : {"/store/config/tables", "/store/commitlog/00000000000000000000"}) {
     EXPECT_THAT(b.broker.disk().ReadFile(file).value(),
                 AllOf(HasSubstr("sealedPassword"), Not(HasSubstr("alice-secret"))))
         << file;

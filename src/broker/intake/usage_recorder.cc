@@ -65,7 +65,7 @@ Result<void> UsageRecorder::Recount(Context& ctx) {
     if (next <= from)
       return Fail(ErrorCode::kUnavailable, "the end of the log is not readable yet");
     from = next;
-    if (from < gap_end_) RMQ_TRY(ctx.Yield());
+    if (from < gap_end_) RMQ_TRY(ctx.AwaitTurn());
   }
   gap_begin_ = gap_end_;
   return {};

@@ -261,15 +261,17 @@ nanoseconds LiteSubscriptionProcessor::TimeLeft(const std::string& group,
   return metadata_.grace_periods().Left(GraceNameOfLiteClient(group, client_id), timeout);
 }
 
-void LiteSubscriptionProcessor::ListGracePeriods(GracePeriods::List& list) const {
+Result<void> LiteSubscriptionProcessor::ListGracePeriods(Context& ctx,
+                                                         GracePeriods::List& list) const {
   const milliseconds timeout(self_.config.lite_subscription_timeout_ms);
-  for (const auto& [name, group] : table_.all()) {
+  return ForEachInSteps(ctx, table_.all(), [&](const std::string& name, const auto& group) {
+    ctx.Spend(std::ssize(group.topics));
     for (const auto& [client_id, topics] : group.topics) {
       const nanoseconds left = TimeLeft(name, client_id);
       if (left > timeout / 2 && readers_.FindVisit(name, client_id) != nullptr) continue;
-      list[GraceNameOfLiteClient(name, client_id)] = {.left = left};
+      list.Add(GraceNameOfLiteClient(name, client_id), {.left = left});
     }
-  }
+  });
 }
 
 void LiteSubscriptionProcessor::EndSilent() {

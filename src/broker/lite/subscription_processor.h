@@ -30,7 +30,7 @@ class LiteSubscriptionProcessor {
   Answer Change(Context& ctx, Request& request);
   // Until `ctx` ends.
   void Run(Context& ctx);
-  void ListGracePeriods(GracePeriods::List& list) const;
+  Result<void> ListGracePeriods(Context& ctx, GracePeriods::List& list) const;
 
  private:
   using Asked = wire::LiteSubscriptionRequest;

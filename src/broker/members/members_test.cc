@@ -366,14 +366,15 @@ SIM_TEST(OwedMessages, OfAGroupWithoutARecordOutlastARestart) {
 
 // BROKER-51: after a power cut the table's file may be ahead of the log.
 SIM_TEST(OwedMessages, BeyondTheEndOfTheQueueAreForgottenBeforeTheBrokerServes) {
-  constexpr std::string_view kFile = "/store/config/owedMessages.json";
   Rollout desk(ctx, sim);
   desk.PutAll({"B0", "B1"});
   ASSERT_TRUE(desk.broker.StopAndWait(ctx));
-  desk.broker.disk().WriteFile(
-      kFile, R"({"owed":[{"group":"G","offsets":[1,2,3],"queueId":0,"topic":"T"}]})");
+  EditSavedTable(desk.broker, "owedMessages",
+                 R"({"owed":[{"group":"G","offsets":[1,2,3],"queueId":0,"topic":"T"}]})");
   ASSERT_TRUE(desk.broker.StartAndWait(ctx));
-  const std::string durable = desk.broker.disk().ReadDurableFile(kFile).value();
+  desk.broker.Kill();
+  desk.broker.disk().CutPowerLosingEverythingPending();
+  const std::string durable = SavedTable(desk.broker, "owedMessages");
   EXPECT_THAT(wire::FromJsonFile<OwedChange>(durable).value().add.at(0).offsets, ElementsAre(1));
 }
 

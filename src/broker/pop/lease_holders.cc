@@ -73,19 +73,29 @@ void LeaseHolders::ResumeGracePeriods() {
 }
 
 // Most holders fall silent because their messages are acknowledged. Those need no grace period.
-void LeaseHolders::ListGracePeriods(GracePeriods::List& list) const {
-  const int64_t now = leases_.now();
-  std::map<uint32_t, int64_t> overdue;
-  for (const auto& [holder, times] : holders_) {
+Result<void> LeaseHolders::ListGracePeriods(Context& ctx, GracePeriods::List& list) const {
+  bool is_any_overdue = false;
+  RMQ_TRY(ForEachInSteps(ctx, holders_, [&](uint32_t, const Holder& times) {
     RMQ_ASSERT(times.until >= next_lapse_);
-    if (times.overdue_from <= now) overdue.emplace_hint(overdue.end(), holder, times.until);
-  }
-  if (overdue.empty()) return;
-  ForEachHeldLease([&](uint32_t holder) {
-    const auto found = overdue.extract(holder);
-    if (found.empty()) return;
-    list[GraceNameOfHolder(holder)] = {.left = milliseconds(found.mapped() - now)};
-  });
+    is_any_overdue |= times.overdue_from <= leases_.now();
+  }));
+  if (!is_any_overdue) return {};
+  return ForEachInSteps(ctx, leases_.all(),
+                        [&](const std::string&, const PopLeases::Queues& queues) {
+                          const int64_t now = leases_.now();
+                          uint32_t last = 0;
+                          for (const auto& [id, queue] : queues.by_id) {
+                            for (const Lease& lease : queue.pending()) {
+                              if (std::exchange(last, lease.holder) == lease.holder) continue;
+                              const auto holder = holders_.find(lease.holder);
+                              if (holder == holders_.end() || holder->second.overdue_from > now)
+                                continue;
+                              list.Add(GraceNameOfHolder(lease.holder),
+                                       {.left = milliseconds(holder->second.until - now)});
+                            }
+                          }
+                          ctx.Spend(queues.pending_count);
+                        });
 }
 
 void LeaseHolders::Run(Context& ctx) {

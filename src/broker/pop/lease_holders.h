@@ -27,7 +27,7 @@ class LeaseHolders {
   GracePeriods::Removals Renew(const std::vector<uint32_t>& holders, int64_t period_ms);
   // At a new master, before its first request: takes over the holders of the pending messages.
   void ResumeGracePeriods();
-  void ListGracePeriods(GracePeriods::List& list) const;
+  Result<void> ListGracePeriods(Context& ctx, GracePeriods::List& list) const;
   // For a new master that may have lost acks: no holder renews its present leases any more.
   void ReleaseAfterLoss();
   // At the master, until `ctx` ends.

@@ -175,18 +175,13 @@ SIM_TEST(Pop, GetsTheMessagesThatAnotherThreadHasVerified) {
 }
 
 // POP-2.
-SIM_TEST(Pop, GoesOnAtTheConsumerOffsetWithoutItsFile) {
+SIM_TEST(Pop, GoesOnAtTheConsumerOffsetWithoutItsLeases) {
   PopDesk desk(ctx, sim);
   for (const char* body : {"a", "b", "c"}) desk.Put(body);
   const auto popped = desk.Pop();
   desk.Ack(popped.at(0));
   ASSERT_TRUE(desk.broker.StopAndWait(ctx));
-  const std::string file = "/store/config/popLeases.json";
-  for (const char* suffix : {"", ".twin", ".bak"}) desk.broker.disk().WriteFile(file + suffix, "{");
-  ASSERT_FALSE(desk.broker.StartAndWait(ctx));
-  EXPECT_THAT(desk.broker.error()->message(), testing::HasSubstr(file));
-  for (const char* suffix : {"", ".twin", ".bak"})
-    desk.broker.disk().RemoveFile(file + suffix).value();
+  EditSavedTable(desk.broker, "popLeases", R"({"appliedOffset":1000000})");
   desk.client.Disconnect(desk.broker);
   ASSERT_TRUE(desk.broker.StartAndWait(ctx));
   EXPECT_THAT(desk.PopBodies(), ElementsAre("b", "c"));

@@ -19,23 +19,25 @@ constexpr seconds kPullIsRecentFor{60};
 
 void RetryMover::Run(Context& ctx) {
   while (ctx.SleepFor(kRetryMovePeriod).has_value()) {
-    for (const PopTarget& queue : QueuesLeftBehind(ctx.Now())) {
+    for (const PopTarget& queue : QueuesLeftBehind(ctx)) {
       Context limited = ctx.WithTimeout(kRetryMovePeriod);
       static_cast<void>(Move(limited, queue));  // The next round goes on where this one has failed.
     }
   }
 }
 
-std::vector<PopTarget> RetryMover::QueuesLeftBehind(Tick now) {
+std::vector<PopTarget> RetryMover::QueuesLeftBehind(Context& ctx) {
+  const Tick now = ctx.Now();
   const auto is_recent = [&](const auto& pull) { return now - pull.second.at <= kPullIsRecentFor; };
   std::vector<PopTarget> queues;
-  for (const auto& [name, group] : metadata_.clients().consumers()) {
-    if (!group.subscriptions.contains(wire::RetryTopic(name))) continue;
+  const auto examine = [&](const std::string& name, const ConsumerGroup& group) {
+    if (!group.subscriptions.contains(wire::RetryTopic(name))) return;
     for (const auto& [topic, pulls] : group.pulls) {
       if (wire::IsRetryTopic(topic) || std::ranges::none_of(pulls, is_recent)) continue;
       std::ranges::move(PopRetryQueues(metadata_, topic, name), std::back_inserter(queues));
     }
-  }
+  };
+  static_cast<void>(ForEachInSteps(ctx, metadata_.clients().consumers(), examine));
   return queues;
 }
 
@@ -46,7 +48,7 @@ Result<void> RetryMover::Move(Context& ctx, const PopTarget& queue) {
     return metadata_.offsets().Find(group, queue.topic, queue.queue_id);
   };
   while (true) {
-    RMQ_TRY(ctx.Check());
+    RMQ_TRY(ctx.Pace());
     const auto before = committed();
     const QueueOffset from = before.value_or(QueueOffset{});
     if (store_.MaxOffset(queue.topic, queue.queue_id) <= from) return {};

@@ -21,7 +21,7 @@ class RetryMover {
   void Run(Context& ctx);
 
  private:
-  std::vector<PopTarget> QueuesLeftBehind(Tick now);
+  std::vector<PopTarget> QueuesLeftBehind(Context& ctx);
   Result<void> Move(Context& ctx, const PopTarget& queue);
 
   store::MessageStore& store_;

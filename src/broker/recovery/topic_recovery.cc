@@ -237,7 +237,7 @@ Result<void> TopicRecovery::MapOffsets(Context& ctx, int32_t queue_id, OffsetTab
       place(is_old ? source->queue_offset.value : INT64_MAX, message.queue_offset);
     }
     at = std::max(got.next_begin, at + 1);
-    RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.AwaitTurn());
   }
   place(INT64_MAX, end);
   return {};

@@ -250,7 +250,7 @@ Result<void> Drain::ListDelays(Context& ctx, const store::QueueInfo& queue, List
       if (!listing.Add(record, message, due)) break;
     }
     if (!found) from = std::max(got.next_begin, from + 1);
-    RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.AwaitTurn());
   }
   return {};
 }

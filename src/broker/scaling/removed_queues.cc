@@ -1,12 +1,12 @@
 #include "broker/scaling/removed_queues.h"
 
 #include "broker/scaling/leftovers.h"
+#include "runtime/steps.h"
 
 namespace rmq::broker {
 namespace {
 
 constexpr seconds kRemovedQueuesInterval{5};
-constexpr size_t kTopicsBetweenYields = 500;
 // It bounds the size of a record. The next round takes the other topics.
 constexpr size_t kMostCountsInRecord = 1000;
 
@@ -79,22 +79,15 @@ void RemovedQueues::Review(Context& ctx, const std::vector<std::string>& topics)
 std::vector<std::string> RemovedQueues::FindTopicsWithRemovedQueues(Context& ctx) {
   const Topics& topics = metadata_.topics();
   std::vector<std::string> names;
-  size_t seen = 0;
-  for (auto entry = topics.all().begin(); entry != topics.all().end();) {
-    const auto& [name, topic] = *entry;
+  const auto examine = [&](const std::string& name, const wire::TopicConfig& topic) {
     const std::vector<store::QueueInfo> queues = store_.Queues(name);
     const bool has_more = !queues.empty() && queues.back().queue_id >= topic.read_queue_nums;
     if (topics.with_kept_queues().contains(name) || (has_more && !topics.IsSystem(name))) {
       names.push_back(name);
     }
-    if (++seen % kTopicsBetweenYields != 0) {
-      ++entry;
-      continue;
-    }
-    const std::string last = name;
-    if (!ctx.Yield().has_value()) break;
-    entry = topics.all().upper_bound(last);
-  }
+    ctx.Spend(std::ssize(queues));
+  };
+  static_cast<void>(ForEachInSteps(ctx, topics.all(), examine));
   return names;
 }
 

@@ -50,7 +50,7 @@ Result<bool> WaitingTimers::CatchUp(Context& ctx, Tick until) {
     if (next - *next_ > got.message_count) skipped_before_ = store_.MaxCommitLogOffset();
     next_ = next;
     ForgetDelivered();
-    RMQ_TRY(ctx.Yield());
+    RMQ_TRY(ctx.AwaitTurn());
   }
   ForgetDelivered();
   return true;

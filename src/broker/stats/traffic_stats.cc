@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "runtime/steps.h"
 
 namespace rmq::broker {
 namespace {
@@ -15,9 +16,11 @@ typename Map::mapped_type& FindOrMakeIn(Map& map, std::string_view key) {
 }
 
 template <typename Map>
-void SampleActivity(Map& topics) {
-  for (auto& [name, topic] : topics) topic.activity.Sample();
-  std::erase_if(topics, [](const auto& topic) { return topic.second.activity.forgotten(); });
+Result<void> SampleActivity(Context& ctx, Map& topics) {
+  return ForEachInSteps(ctx, topics, [&](const std::string& name, auto& topic) {
+    topic.activity.Sample();
+    if (topic.activity.forgotten()) topics.erase(name);
+  });
 }
 
 }  // namespace
@@ -110,23 +113,25 @@ void TrafficStats::TransactionEnded(std::string_view topic, bool committed, seco
   transacted.activity.Add(1);
 }
 
-void TrafficStats::Sample() {
-  SampleActivity(timed_);
-  SampleActivity(transacted_);
+Result<void> TrafficStats::Sample(Context& ctx) {
   all_stored_.Sample();
   all_read_.Sample();
-  for (auto& [name, topic] : stored_) topic.traffic.Sample();
-  std::erase_if(stored_,
-                [](const auto& topic) { return topic.second.traffic.messages.forgotten(); });
-  for (auto& [group, topics] : groups_) {
+  RMQ_TRY(SampleActivity(ctx, timed_));
+  RMQ_TRY(SampleActivity(ctx, transacted_));
+  RMQ_TRY(ForEachInSteps(ctx, stored_, [&](const std::string& name, StoredTopic& topic) {
+    topic.traffic.Sample();
+    if (topic.traffic.messages.forgotten()) stored_.erase(name);
+  }));
+  return ForEachInSteps(ctx, groups_, [&](const std::string& group, ByName<ReadTopic>& topics) {
+    ctx.Spend(std::ssize(topics));
     for (auto& [name, topic] : topics) {
       topic.traffic.Sample();
       if (topic.sent_back.has_value()) topic.sent_back->Sample();
     }
     std::erase_if(topics,
                   [](const auto& topic) { return topic.second.traffic.messages.forgotten(); });
-  }
-  std::erase_if(groups_, [](const auto& group) { return group.second.empty(); });
+    if (topics.empty()) groups_.erase(group);
+  });
 }
 
 TrafficStats::ReadTopic& TrafficStats::FindOrMake(std::string_view group, std::string_view topic) {

@@ -12,8 +12,10 @@
 
 #include "base/histogram.h"
 #include "base/ids.h"
+#include "base/rows.h"
 #include "base/time.h"
 #include "broker/config/message_type.h"
+#include "runtime/context.h"
 
 namespace rmq::broker {
 
@@ -44,7 +46,7 @@ class TrafficStats {
   void TimerDelivered(std::string_view topic);
   void TransactionEnded(std::string_view topic, bool committed, seconds took);
   // Every kSamplePeriod.
-  void Sample();
+  Result<void> Sample(Context& ctx);
 
   std::optional<QueueOffset> Next(std::string_view group, std::string_view topic,
                                   int32_t queue_id) const;
@@ -114,7 +116,7 @@ class TrafficStats {
     Rate activity;
   };
   template <typename T>
-  using ByName = std::map<std::string, T, std::less<>>;
+  using ByName = Rows<std::string, T>;
 
   const ByName<StoredTopic>& topics() const { return stored_; }
   const ByName<ByName<ReadTopic>>& groups() const { return groups_; }

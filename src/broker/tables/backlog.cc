@@ -102,20 +102,14 @@ bool IsStillConsumed(Metadata& metadata, std::string_view group, std::string_vie
 }
 
 Consumers::Consumers(Metadata& metadata) : metadata_(metadata) {
-  for (const auto& [name, online] : metadata.clients().consumers()) {
-    for (const auto& [topic, filter] : online.subscriptions) subscribers_[topic].push_back(name);
-  }
   for (const BoundGroup& group : BoundGroups(metadata, "")) {
     bound_[group.settings.parent].push_back(group);
   }
 }
 
 std::set<std::string> Consumers::Of(std::string_view topic) const {
-  std::set<std::string> groups;
+  std::set<std::string> groups = metadata_.clients().SubscribersOf(topic);
   for (const auto& [group, offsets] : metadata_.offsets().OfTopic(topic)) groups.emplace(group);
-  if (const auto online = subscribers_.find(topic); online != subscribers_.end()) {
-    groups.insert(online->second.begin(), online->second.end());
-  }
   if (const auto bound = bound_.find(wire::ParentOfLiteQueue(topic)); bound != bound_.end()) {
     const std::string_view lite_topic = wire::LiteTopicOfQueue(topic);
     for (const auto& [group, settings] : bound->second) {

@@ -50,7 +50,7 @@ std::vector<Backlog> BacklogsIn(const store::MessageStore& store, Metadata& meta
 // BACKLOG-2: false for a topic that the group's members no longer subscribe to.
 bool IsStillConsumed(Metadata& metadata, std::string_view group, std::string_view topic);
 
-// BACKLOG-2. It has the subscriptions and the bindings of the moment in which it was made.
+// BACKLOG-2. It has the bindings of the moment in which it was made.
 class Consumers {
  public:
   // `metadata` outlives it.
@@ -65,8 +65,7 @@ class Consumers {
 
  private:
   Metadata& metadata_;
-  std::map<std::string, std::vector<std::string>, std::less<>> subscribers_;  // by topic
-  std::map<std::string, std::vector<BoundGroup>, std::less<>> bound_;         // by parent
+  std::map<std::string, std::vector<BoundGroup>, std::less<>> bound_;  // by parent
 };
 
 }  // namespace rmq::broker

@@ -155,7 +155,7 @@ void CatalogTable::Reset() {
   latest_common_stamp_ = 0;
 }
 
-CatalogState CatalogTable::CopyState() const {
+Result<CatalogState> CatalogTable::CopyState(Context& ctx) const {
   RMQ_SIM_ASSERT(AreDigestsRight(entries_, digests_));
   RMQ_SIM_ASSERT(entries_.empty() || entries_.rbegin()->first <= last_position_);
   CatalogState state{.cursor = cursor_,
@@ -164,7 +164,9 @@ CatalogState CatalogTable::CopyState() const {
                      .last_position = last_position_,
                      .unconfirmed_name = unconfirmed_name_};
   state.entries.reserve(entries_.size());
-  for (const auto& [position, entry] : entries_) state.entries.push_back({entry, position});
+  RMQ_TRY(ForEachInSteps(ctx, entries_, [&](int64_t position, const CatalogEntry& entry) {
+    state.entries.push_back({entry, position});
+  }));
   return state;
 }
 

@@ -1,4 +1,4 @@
-// CatalogTable is this group's copy of the cluster's catalog; catalog.json. The keeper has all
+// CatalogTable is this group's copy of the cluster's catalog. The keeper has all
 // entries. Another group has those that hold for all, and those of its own topics.
 //
 // Merging is commutative, so copies that have seen the same entries are equal, and so are their
@@ -93,8 +93,7 @@ struct CatalogKey {
 
 class CatalogTable final : public Table<CatalogChange, CatalogState> {
  public:
-  explicit CatalogTable(std::string own_name)
-      : Table("catalog", Policy::kSnapshot), own_name_(std::move(own_name)) {}
+  explicit CatalogTable(std::string own_name) : Table("catalog"), own_name_(std::move(own_name)) {}
 
   // The stamp of the catalog's founding. 0: this group has not joined.
   [[nodiscard]] int64_t id() const { return id_; }
@@ -142,7 +141,7 @@ class CatalogTable final : public Table<CatalogChange, CatalogState> {
 
  private:
   void ApplyChange(CatalogChange change, const RecordInfo& record) override;
-  [[nodiscard]] CatalogState CopyState() const override;
+  Result<CatalogState> CopyState(Context& ctx) const override;
   void ReplaceState(CatalogState state) override;
   void Put(CatalogEntry entry, int64_t position);
   void EraseTopicsOf(const std::string& broker);

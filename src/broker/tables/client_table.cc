@@ -6,6 +6,7 @@
 #include <ranges>
 #include "base/marks.h"
 #include "base/sim_assert.h"
+#include "runtime/steps.h"
 
 namespace rmq::broker {
 namespace {
@@ -152,7 +153,7 @@ void ClientTable::HasChanged(std::string_view name, const ConsumerGroup& group) 
   if (group.members.size() < kLargeGroup) return changed_(name, group);
   untold_.emplace(name);
   if (telling_.armed()) return;
-  telling_.Arm(executor_.Now() + kLargeGroupsArePatient, [this] {
+  telling_.Arm(executor_.Now() + kPauseForEachMember * std::ssize(group.members), [this] {
     for (const std::string& untold : std::exchange(untold_, {})) {
       const auto changed = consumers_.find(untold);
       if (changed != consumers_.end()) changed_(untold, changed->second);
@@ -179,7 +180,11 @@ bool ClientTable::RegisterConsumer(const ClientChannel& channel, const wire::Con
     filters_.Replace(data.group_name, data.message_model == wire::MessageModel::kBroadcasting,
                      before.get(), member.subscriptions.get(), MemberFilters::End::kChanged);
     changed = AdoptSubscriptions(group, before.get(), *member.subscriptions);
-    if (before != nullptr) DropSubscriptions(group, filters_.Find(data.group_name), *before);
+    if (before != nullptr) {
+      DropSubscriptions(group, filters_.Find(data.group_name), *before);
+      Index(data.group_name, group, *before);
+    }
+    Index(data.group_name, group, *member.subscriptions);
   }
   RMQ_SIM_ASSERT(member.subscriptions == nullptr ||
                  std::ranges::includes(group.subscriptions | std::views::keys,
@@ -239,11 +244,38 @@ void ClientTable::Unsubscribe(ConsumerGroups::iterator group, const ClientChanne
   const bool broadcasts = group->second.message_model == wire::MessageModel::kBroadcasting;
   filters_.Replace(group->first, broadcasts, member.subscriptions.get(), nullptr, end);
   DropSubscriptions(group->second, filters_.Find(group->first), *member.subscriptions);
+  Index(group->first, group->second, *member.subscriptions);
+}
+
+// Call it when the group's subscriptions to the topics of `named` may have changed.
+void ClientTable::Index(const std::string& name, const ConsumerGroup& group,
+                        const MemberSubscriptions& named) {
+  const auto note = [&](GroupsByTopic& index, const std::string& topic, bool belongs) {
+    if (belongs) {
+      index[topic].insert(name);
+    } else if (const auto groups = index.find(topic); groups != index.end()) {
+      groups->second.erase(name);
+      if (groups->second.empty()) index.erase(groups);
+    }
+  };
+  for (const auto& [topic, subscription] : named) {
+    const auto present = group.subscriptions.find(topic);
+    const bool subscribes = present != group.subscriptions.end();
+    note(subscribers_, topic, subscribes);
+    note(class_filtered_, topic, subscribes && present->second.class_filter_mode);
+  }
+}
+
+std::set<std::string> ClientTable::SubscribersOf(std::string_view topic) const {
+  const auto groups = subscribers_.find(topic);
+  return groups == subscribers_.end() ? std::set<std::string>() : groups->second;
 }
 
 void ClientTable::HasLeft(ConsumerGroups::iterator group) {
   HasChanged(group->first, group->second);
-  if (group->second.members.empty()) consumers_.erase(group);
+  if (!group->second.members.empty()) return;
+  RMQ_SIM_ASSERT(group->second.subscriptions.empty());  // So it is in no index.
+  consumers_.erase(group);
 }
 
 void ClientTable::ConnectionClosed(const remoting::Connection& connection) {
@@ -282,7 +314,7 @@ const ConsumerGroup* ClientTable::FindSubscribers(std::string_view group) const 
   return found == inherited_.end() ? connected : &found->second;
 }
 
-void ClientTable::ExpireBefore(Tick before) {
+Result<void> ClientTable::ExpireBefore(Context& ctx, Tick before) {
   RMQ_SIM_ASSERT(SumOverValues(memberships_, std::ranges::size) ==
                  SumOverValues(producers_, std::ranges::size) +
                      SumOverValues(consumers_, [](const ConsumerGroup& group) {
@@ -290,19 +322,20 @@ void ClientTable::ExpireBefore(Tick before) {
                      }));
   if (inherited_at_ < before) inherited_.clear();
   std::vector<std::shared_ptr<remoting::Connection>> silent;
-  for (const auto& [name, group] : consumers_) {
-    RMQ_SIM_ASSERT(!group.members.empty());
-    for (const auto& [client_id, channel] : group.members) {
-      if (channel.last_heartbeat < before) silent.push_back(channel.connection);
-    }
-  }
-  for (const auto& [name, members] : producers_) {
+  const auto find_silent = [&](const std::string& /*group*/, const Members& members) {
+    RMQ_SIM_ASSERT(!members.empty());
     for (const auto& [client_id, channel] : members) {
       if (channel.last_heartbeat < before) silent.push_back(channel.connection);
     }
-  }
+    ctx.Spend(std::ssize(members));
+  };
+  RMQ_TRY(ForEachInSteps(ctx, consumers_, [&](const std::string& name, const ConsumerGroup& group) {
+    find_silent(name, group.members);
+  }));
+  RMQ_TRY(ForEachInSteps(ctx, producers_, find_silent));
   RMQ_SOMETIMES("broker: a client is silent for too long", !silent.empty());
   for (const auto& connection : silent) connection->Close();
+  return {};
 }
 
 const ClientChannel* ClientTable::FindProducer(std::string_view client_id) const {

@@ -3,7 +3,7 @@
 // A client leaves by UNREGISTER_CLIENT, with its connection, or when no heartbeat came for
 // channelExpiredTimeout. When the members of a consumer group change, those that are left are told
 // (NOTIFY_CONSUMER_IDS_CHANGED), so that they share the queues anew: at once, or in a large group
-// at most ten times a second, for thousands may come or go together. One executor.
+// after a millisecond for each member, for thousands may come or go together. One executor.
 //
 // A client id is made of an address and a process id: in containers several clients may have the
 // same. Each connection is a member of its own, and takes none of the others along.
@@ -20,6 +20,7 @@
 
 #include "access/delegation.h"
 #include "base/ids.h"
+#include "base/rows.h"
 #include "base/time.h"
 #include "broker/tables/member_filters.h"
 #include "remoting/connection.h"
@@ -79,8 +80,9 @@ struct ConsumerGroup {
 
 class ClientTable {
  public:
-  using ConsumerGroups = std::map<std::string, ConsumerGroup, std::less<>>;
-  using Producers = std::map<std::string, Members, std::less<>>;
+  using ConsumerGroups = Rows<std::string, ConsumerGroup>;
+  using Producers = Rows<std::string, Members>;
+  using GroupsByTopic = std::map<std::string, std::set<std::string>, std::less<>>;
   // Called for each group whose members have changed, unless told otherwise by its configuration.
   using GroupChanged = std::function<void(std::string_view group, const ConsumerGroup&)>;
 
@@ -105,7 +107,7 @@ class ClientTable {
                           const remoting::Connection& connection, std::string_view user);
   void ConnectionClosed(const remoting::Connection& connection);
   // Closes connections of clients that were silent since `before`.
-  void ExpireBefore(Tick before);
+  Result<void> ExpireBefore(Context& ctx, Tick before);
 
   // Groups without members that a former master knew. Each stays until its first full heartbeat,
   // and expires as a client does.
@@ -124,12 +126,16 @@ class ClientTable {
   const ClientChannel* FindProducer(std::string_view client_id) const;
   const ConsumerGroups& consumers() const { return consumers_; }
   const Producers& producers() const { return producers_; }
+  // The consumer groups whose members subscribe to `topic`.
+  std::set<std::string> SubscribersOf(std::string_view topic) const;
+  // Of all topics, the consumer groups whose subscription needs a Filter Server. No set is empty.
+  const GroupsByTopic& class_filtered() const { return class_filtered_; }
   // Of the connections over which a client is registered.
   size_t connection_count() const { return memberships_.size(); }
 
  private:
   static constexpr size_t kLargeGroup = 100;
-  static constexpr milliseconds kLargeGroupsArePatient{100};
+  static constexpr milliseconds kPauseForEachMember{1};
 
   // What a connection is a member of.
   struct Membership {
@@ -143,6 +149,7 @@ class ClientTable {
                                    const remoting::Connection& connection);
   void Unsubscribe(ConsumerGroups::iterator group, const ClientChannel& member,
                    MemberFilters::End end);
+  void Index(const std::string& name, const ConsumerGroup& group, const MemberSubscriptions& named);
   void HasLeft(ConsumerGroups::iterator group);
   void HasChanged(std::string_view name, const ConsumerGroup& group);
 
@@ -152,6 +159,8 @@ class ClientTable {
   std::set<std::string, std::less<>> untold_;             // large groups that have changed
   runtime::Timer telling_;
   ConsumerGroups consumers_;
+  GroupsByTopic subscribers_;
+  GroupsByTopic class_filtered_;
   Producers producers_;
   ConsumerGroups inherited_;
   Tick inherited_at_;

@@ -33,7 +33,7 @@ SIM_TEST(TopicsFile, HasTheFormOfApaches) {
                        R"("order":true,"perm":4,"readQueueNums":3,"topicFilterType":"MULTI_TAG",)"
                        R"("topicName":"T","topicSysFlag":1,"unknown":[1],"writeQueueNums":2}}})");
   TestTables tables(ctx, sim, config);
-  ASSERT_TRUE(tables.Load(tables.topics));
+  ASSERT_TRUE(tables.Load());
   const wire::TopicConfig* topic = tables.topics.Find("T");
   ASSERT_NE(topic, nullptr);
   EXPECT_EQ(topic->read_queue_nums, 3);
@@ -51,13 +51,13 @@ SIM_TEST(TopicsFile, HasTheFormOfApaches) {
     EXPECT_TRUE(tables.topics.IsSystem(name)) << name;
   }
 
-  ASSERT_TRUE(tables.Save(tables.topics));
+  ASSERT_TRUE(tables.Save());
   const std::string text = sim.disk().ReadFile("config/topics.json").value();
   EXPECT_THAT(text, HasSubstr("\t\"dataVersion\":{\n\t\t\"counter\":8,"));
   EXPECT_THAT(text, HasSubstr("\"topicFilterType\":\"MULTI_TAG\""));
   TestTables again(ctx, sim, config);
-  ASSERT_TRUE(again.Load(again.topics));
-  EXPECT_EQ(again.topics.ToWire(), tables.topics.ToWire());
+  ASSERT_TRUE(again.Load());
+  EXPECT_EQ(JsonOf(ctx, again.topics), JsonOf(ctx, tables.topics));
 }
 
 // CONFIG-FILE-3: TBW102 comes and goes with autoCreateTopicEnable, but a topic that is in the file
@@ -66,14 +66,14 @@ SIM_TEST(TopicsFile, KeepsWhatAnOperatorHasSetOfTheSystemsTopics) {
   BrokerConfig config;
   config.auto_create_topic_enable = false;
   TestTables tables(ctx, sim, config);
-  ASSERT_TRUE(tables.Load(tables.topics));
+  ASSERT_TRUE(tables.Load());
   EXPECT_EQ(tables.topics.Find("TBW102"), nullptr);
   tables.Apply(tables.topics.Encode(
       {.put = {{.read_queue_nums = 2, .topic_name = "BenchmarkTest", .write_queue_nums = 2}}}));
-  ASSERT_TRUE(tables.Save(tables.topics));
+  ASSERT_TRUE(tables.Save());
   config.auto_create_topic_enable = true;
   TestTables again(ctx, sim, config);
-  ASSERT_TRUE(again.Load(again.topics));
+  ASSERT_TRUE(again.Load());
   EXPECT_EQ(again.topics.Find("BenchmarkTest")->write_queue_nums, 2);
   EXPECT_EQ(again.topics.Find("TBW102")->perm,
             wire::kPermInherit | wire::kPermRead | wire::kPermWrite);
@@ -87,7 +87,7 @@ SIM_TEST(TopicsFile, LetsTopicsInheritFromTheClustersAndTheBrokersOwnIfThatIsAll
     config.broker_topic_enable = enabled;
     sim.EmptyDisk();
     TestTables tables(ctx, sim, config);
-    ASSERT_TRUE(tables.Load(tables.topics));
+    ASSERT_TRUE(tables.Load());
     const int32_t perm = wire::kPermInherit | (enabled ? wire::kPermRead | wire::kPermWrite : 0);
     EXPECT_EQ(tables.topics.Find("DefaultCluster")->perm, perm);
     EXPECT_EQ(tables.topics.Find("broker-a")->perm, perm);
@@ -98,13 +98,13 @@ SIM_TEST(TopicsFile, LetsTopicsInheritFromTheClustersAndTheBrokersOwnIfThatIsAll
 SIM_TEST(TopicsFile, IsWrittenOnlyIfSomethingHasChanged) {
   BrokerConfig config;
   TestTables tables(ctx, sim, config);
-  ASSERT_TRUE(tables.Load(tables.topics));
-  ASSERT_TRUE(tables.Save(tables.topics));
+  ASSERT_TRUE(tables.Load());
+  ASSERT_TRUE(tables.Save());
   const uint64_t before = sim.disk().operation_count();
-  ASSERT_TRUE(tables.Save(tables.topics));
+  ASSERT_TRUE(tables.Save());
   EXPECT_EQ(sim.disk().operation_count(), before);
   tables.Apply(tables.topics.Encode({.put = {{.topic_name = "T"}}}));
-  ASSERT_TRUE(tables.Save(tables.topics));
+  ASSERT_TRUE(tables.Save());
   EXPECT_GT(sim.disk().operation_count(), before);
 }
 
@@ -114,14 +114,14 @@ SIM_TEST(TopicsFile, IsWrittenAgainAfterAFailure) {
   for (uint64_t nth = 1;; ++nth) {
     sim.EmptyDisk();
     TestTables tables(ctx, sim, config);
-    ASSERT_TRUE(tables.Load(tables.topics));
+    ASSERT_TRUE(tables.Load());
     sim.disk().FailNthOperation(nth);
-    const bool failed = !tables.Save(tables.topics);
+    const bool failed = !tables.Save();
     sim.disk().FailNthOperation(0);
-    ASSERT_TRUE(tables.Save(tables.topics));
+    ASSERT_TRUE(tables.Save());
     TestTables again(ctx, sim, config);
-    ASSERT_TRUE(again.Load(again.topics));
-    EXPECT_EQ(again.topics.ToWire(), tables.topics.ToWire()) << nth;
+    ASSERT_TRUE(again.Load());
+    EXPECT_EQ(JsonOf(ctx, again.topics), JsonOf(ctx, tables.topics)) << nth;
     if (!failed) break;
   }
 }
@@ -152,7 +152,7 @@ SIM_TEST(GroupsFile, HasTheFormOfApaches) {
                        R"("subscriptionGroupTable":{"G":{"groupName":"G","retryMaxTimes":9,)"
                        R"("consumeEnable":false}}})");
   TestTables tables(ctx, sim, config);
-  ASSERT_TRUE(tables.Load(tables.groups));
+  ASSERT_TRUE(tables.Load());
   ASSERT_NE(tables.groups.Find("G"), nullptr);
   EXPECT_EQ(tables.groups.Find("G")->retry_max_times, 9);
   EXPECT_FALSE(tables.groups.Find("G")->consume_enable);
@@ -160,14 +160,14 @@ SIM_TEST(GroupsFile, HasTheFormOfApaches) {
   for (const auto* name : {"TOOLS_CONSUMER", "CID_ONSAPI_PULL", "CID_RMQ_SYS_TRANS"}) {
     EXPECT_NE(tables.groups.Find(name), nullptr) << name;
   }
-  EXPECT_EQ(tables.groups.ToWire().forbidden_table.at("G").at("T"), 4);
+  EXPECT_EQ(tables.groups.forbidden().at("G").at("T"), 4);
   tables.Apply(tables.groups.Encode({.put = {{.group_name = "H"}}}));
-  EXPECT_EQ(tables.groups.ToWire().data_version,
+  EXPECT_EQ(tables.groups.data_version(),
             (wire::DataVersion{0, 4, sim.runtime().clock().WallNow().ms}));
-  ASSERT_TRUE(tables.Save(tables.groups));
+  ASSERT_TRUE(tables.Save());
   TestTables again(ctx, sim, config);
-  ASSERT_TRUE(again.Load(again.groups));
-  EXPECT_EQ(again.groups.ToWire(), tables.groups.ToWire());
+  ASSERT_TRUE(again.Load());
+  EXPECT_EQ(JsonOf(ctx, again.groups), JsonOf(ctx, tables.groups));
 }
 
 // CONFIG-FILE-4, BROKER-10.
@@ -209,7 +209,7 @@ SIM_TEST(OffsetsFile, HasTheFormOfApaches) {
                        R"({"dataVersion":{"counter":1},"offsetTable":{"T@G":{0:5,"1":6},)"
                        R"("%RETRY%G@G":{0:1},"nonsense":{0:9},"T@a@b":{0:2}}})");
   TestTables tables(ctx, sim);
-  ASSERT_TRUE(tables.Load(tables.offsets));
+  ASSERT_TRUE(tables.Load());
   EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{5});
   EXPECT_EQ(tables.offsets.Find("G", "T", 1), QueueOffset{6});
   EXPECT_EQ(tables.offsets.Find("G", "T", 2), std::nullopt);
@@ -218,7 +218,7 @@ SIM_TEST(OffsetsFile, HasTheFormOfApaches) {
   EXPECT_THAT(tables.offsets.GroupsOf("T"), ElementsAre("G", "a@b"));
   tables.offsets.Commit("G", "T", 0, QueueOffset{7});
   tables.offsets.ForgetUnlogged();
-  ASSERT_TRUE(tables.Save(tables.offsets));
+  ASSERT_TRUE(tables.Save());
   EXPECT_EQ(sim.disk().ReadFile("config/consumerOffset.json").value(),
             "{\n\t\"appliedOffset\":0,\n\t\"offsetTable\":{\n"
             "\t\t\"%RETRY%G@G\":{0:1\n\t\t},\n"
@@ -233,15 +233,15 @@ SIM_TEST(OffsetsFile, IsCompletedFromTheOneOfEnableLmq) {
       "config/lmqConsumerOffset.json",
       R"({"lmqOffsetTable":{"%LMQ%a@G":3},"offsetTable":{"T@G":{0:9},"T@H":{0:7}}})");
   TestTables tables(ctx, sim);
-  ASSERT_TRUE(tables.Load(tables.offsets));
+  ASSERT_TRUE(tables.Load());
   EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{5});
   EXPECT_EQ(tables.offsets.Find("H", "T", 0), QueueOffset{7});
 
   // But not again: what is deleted stays so.
   tables.offsets.RemoveGroup("H");
-  ASSERT_TRUE(tables.Save(tables.offsets));
+  ASSERT_TRUE(tables.Save());
   TestTables later(ctx, sim);
-  ASSERT_TRUE(later.Load(later.offsets));
+  ASSERT_TRUE(later.Load());
   EXPECT_EQ(later.offsets.Find("G", "T", 0), QueueOffset{5});
   EXPECT_EQ(later.offsets.Find("H", "T", 0), std::nullopt);
 }
@@ -251,11 +251,11 @@ SIM_TEST(OffsetsFile, OfEnableLmqIsRepairedFromItsTwin) {
   const std::string text = R"({"offsetTable":{"T@H":{0:7}}})";
   sim.disk().WriteFile("config/lmqConsumerOffset.json", text);
   TestTables tables(ctx, sim);
-  ASSERT_TRUE(tables.Load(tables.offsets));
+  ASSERT_TRUE(tables.Load());
   sim.disk().RotBit("config/lmqConsumerOffset.json", text.find('7'), 0).value();
   sim.disk().DropCache();
   TestTables later(ctx, sim);
-  ASSERT_TRUE(later.Load(later.offsets));
+  ASSERT_TRUE(later.Load());
   EXPECT_EQ(later.offsets.Find("H", "T", 0), QueueOffset{7});
 }
 
@@ -382,7 +382,7 @@ SIM_TEST(ConfigFiles, AreReadAsEditorsOfWindowsSaveThem) {
     sim.disk().WriteFile("config/consumerOffset.json.bak",
                          R"({"offsetTable":{"orders@billing":{0:2}}})");
     TestTables tables(ctx, sim);
-    ASSERT_TRUE(tables.Load(tables.offsets));
+    ASSERT_TRUE(tables.Load());
     EXPECT_EQ(tables.offsets.Find("billing", "orders", 0), QueueOffset{6});
   }
 }
@@ -394,8 +394,8 @@ SIM_TEST(ConfigFiles, WrittenByHandMayNameATopicOrAGroupOnlyOnce) {
   sim.disk().WriteFile("config/subscriptionGroup.json",
                        R"({"subscriptionGroupTable":{"G":{"retryMaxTimes":3}}})");
   TestTables tables(ctx, sim, config);
-  ASSERT_TRUE(tables.Load(tables.topics));
-  ASSERT_TRUE(tables.Load(tables.groups));
+  ASSERT_TRUE(tables.Load());
+  ASSERT_TRUE(tables.Load());
   EXPECT_EQ(tables.topics.Find("T")->topic_name, "T");
   EXPECT_EQ(tables.groups.Find("G")->group_name, "G");
 }
@@ -436,9 +436,9 @@ SIM_TEST(ConfigFiles, AreReadHoweverManyValuesTheyHold) {
     sim.disk().WriteFile(fmt::format("config/{}", file), text);
   }
   TestTables tables(ctx, sim);
-  EXPECT_TRUE(tables.Load(tables.topics));
-  EXPECT_TRUE(tables.Load(tables.groups));
-  EXPECT_TRUE(tables.Load(tables.offsets));
+  EXPECT_TRUE(tables.Load());
+  EXPECT_TRUE(tables.Load());
+  EXPECT_TRUE(tables.Load());
 }
 
 // CONFIG-FILE-1: whatever the power cut takes, the old or the new table is there, and what was

@@ -1,11 +1,12 @@
 #include "broker/tables/consumer_offsets.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/assert.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
-#include "runtime/executor.h"
+#include "store/files/state_file.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
@@ -20,8 +21,6 @@ constexpr store::StateFile kLmqOffsetsFile{"lmqConsumerOffset.json",
 
 // The most JSON that one offset takes, beside its key.
 constexpr size_t kOffsetSize = 40;
-// A simulation scans no larger table to check a result.
-constexpr size_t kMostScannedOffsetKeys = 256;
 
 struct UnloggedOffsetsOfSlave {
   int64_t applied_offset = 0;
@@ -57,11 +56,15 @@ OffsetTable ToTable(const std::optional<std::vector<OffsetEntry>>& entries) {
   return table;
 }
 
-// Erases from `table` the keys from `first` up to `end`.
-template <typename Sorted>
-void EraseRange(Sorted& table, const typename Sorted::key_type& first,
-                const typename Sorted::key_type& end) {
-  table.erase(table.lower_bound(first), table.lower_bound(end));
+// The entries of a table by queue that belong to `key`.
+auto OfKey(auto& table, const std::string& key) {
+  return std::ranges::subrange(table.lower_bound({key, INT32_MIN}),
+                               table.upper_bound({key, INT32_MAX}));
+}
+
+void EraseKey(auto& table, const std::string& key) {
+  const auto entries = OfKey(table, key);
+  table.erase(entries.begin(), entries.end());
 }
 
 // The first text behind all that begin with `prefix`.
@@ -70,16 +73,12 @@ std::string BehindPrefix(std::string prefix) {
   return prefix;
 }
 
-template <typename Offsets>
-void SetOrErase(Offsets& table, const std::pair<std::string, int32_t>& queue,
-                std::optional<int64_t> offset) {
-  QueueOffsets& queues = table[queue.first];
+void SetOrErase(QueueOffsets& queues, int32_t queue_id, std::optional<int64_t> offset) {
   if (offset.has_value()) {
-    queues[queue.second] = *offset;
+    queues[queue_id] = *offset;
   } else {
-    queues.erase(queue.second);
+    queues.erase(queue_id);
   }
-  if (queues.empty()) table.erase(queue.first);
 }
 
 }  // namespace
@@ -88,9 +87,8 @@ std::string OffsetKey(std::string_view topic, std::string_view group) {
   return std::string(topic).append("@").append(group);
 }
 
-Result<void> ConsumerOffsets::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                                   CommitLogOffset log_end) {
-  RMQ_TRY(StateMachine::Load(ctx, log, config, log_end));
+Result<void> ConsumerOffsets::FinishLoading(Context& ctx, runtime::Log& log,
+                                            runtime::Directory& config) {
   OffsetsState lmq;
   const auto parse = [&](std::string_view text) -> Result<void> {
     RMQ_TRY(lmq, wire::FromJsonFile<OffsetsState>(text));
@@ -102,34 +100,45 @@ Result<void> ConsumerOffsets::Load(Context& ctx, runtime::Log& log, runtime::Dir
     return {};
   }
   // Nobody knows which of two is newer: whoever has one at all misses nothing.
-  for (const auto& entry : lmq.offset_table) {
-    if (entry.first.contains('@')) offsets_.insert(entry);
+  for (const auto& [key, queues] : lmq.offset_table) {
+    if (key.contains('@') && !offsets_.contains(key)) FindOrMake(key) = queues;
   }
   MarkChanged();
   return {};
 }
 
 // META-15. What stays unlogged was committed at a slave, or comes from a file of 0.2.
-OffsetsState ConsumerOffsets::CopyState() const {
+Result<OffsetsState> ConsumerOffsets::CopyState(Context& ctx) const {
   RMQ_ASSERT(is_master_ || logged_.empty());
   RMQ_SIM_ASSERT(std::ranges::all_of(resets_, [&](const auto& reset) {
     const auto& [key, queue_id] = reset.first;
     return Find(GroupOfKey(key), TopicOfKey(key), queue_id) == reset.second.to;
   }));
-  OffsetTable offsets(offsets_.begin(), offsets_.end());
+  OffsetTable offsets;
   OffsetTable resets;
-  for (const auto& [queue, reset] : resets_) resets[queue.first][queue.second] = reset.to.value;
-  OffsetTable unlogged = UnloggedOffsets();
-  for (const auto& [queue, logged] : logged_) {
-    SetOrErase(offsets, queue, logged.offset);
-    SetOrErase(unlogged, queue, std::nullopt);
-    if (logged.reset.has_value()) resets[queue.first][queue.second] = logged.reset->to.value;
-  }
-  return {.last_operator_change = last_operator_change_,
-          .lmq_taken = lmq_taken_,
-          .offset_table = std::move(offsets),
-          .pending_resets = ToEntries(resets),
-          .unlogged = ToEntries(unlogged)};
+  OffsetTable unlogged;
+  RMQ_TRY(ForEachInSteps(ctx, offsets_, [&](const std::string& key, const QueueOffsets& present) {
+    QueueOffsets queues = present;
+    for (const auto& [queue, reset] : OfKey(resets_, key))
+      resets[key][queue.second] = reset.to.value;
+    for (const auto* of_no_record : {&unlogged_, &in_flight_}) {
+      for (const QueueKey& queue : OfKey(*of_no_record, key)) {
+        if (!logged_.contains(queue)) unlogged[key][queue.second] = present.at(queue.second);
+      }
+    }
+    for (const auto& [queue, logged] : OfKey(logged_, key)) {
+      SetOrErase(queues, queue.second, logged.offset);
+      if (logged.reset.has_value()) resets[key][queue.second] = logged.reset->to.value;
+    }
+    ctx.Spend(std::ssize(present));
+    if (!queues.empty() || present.empty())
+      offsets.emplace_hint(offsets.end(), key, std::move(queues));
+  }));
+  return OffsetsState{.last_operator_change = last_operator_change_,
+                      .lmq_taken = lmq_taken_,
+                      .offset_table = std::move(offsets),
+                      .pending_resets = ToEntries(resets),
+                      .unlogged = ToEntries(unlogged)};
 }
 
 void ConsumerOffsets::BecomeMaster(int64_t /*term*/) {
@@ -143,10 +152,12 @@ void ConsumerOffsets::BecomeReplica() {
   is_master_ = false;
   RMQ_SOMETIMES("broker: a former master drops offsets without a record", !logged_.empty());
   for (const auto& [queue, logged] : std::exchange(logged_, {})) {
-    SetOrErase(offsets_, queue, logged.offset);
+    QueueOffsets& queues = FindOrMake(queue.first);
+    SetOrErase(queues, queue.second, logged.offset);
     if (logged.reset.has_value()) resets_[queue] = *logged.reset;
     unlogged_.erase(queue);
     in_flight_.erase(queue);
+    if (queues.empty()) RemoveKey(queue.first);
   }
 }
 
@@ -165,8 +176,11 @@ void ConsumerOffsets::KeepLogged(const QueueKey& queue) {
 
 void ConsumerOffsets::ReplaceState(OffsetsState state) {
   RMQ_ASSERT(!is_master_);
-  std::erase_if(state.offset_table, [](const auto& entry) { return !entry.first.contains('@'); });
-  offsets_ = {state.offset_table.begin(), state.offset_table.end()};
+  by_group_.clear();
+  offsets_.clear();
+  for (auto& [key, queues] : state.offset_table) {
+    if (key.contains('@')) FindOrMake(key) = std::move(queues);
+  }
   lmq_taken_ = state.lmq_taken;
   last_operator_change_ = state.last_operator_change;
   resets_.clear();
@@ -204,8 +218,10 @@ void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record
   ForEachOffset(change.set.value_or(OffsetTable()),
                 [&](const QueueKey& queue, int64_t offset) { Set(queue, offset); });
   if (change.replace.has_value()) {
-    RemoveIf([&](std::string_view key) { return change.replace->contains(std::string(key)); });
-    offsets_.insert(change.replace->begin(), change.replace->end());
+    for (auto& [key, queues] : *change.replace) {
+      RemoveKey(key);
+      FindOrMake(key) = std::move(queues);
+    }
   }
   ForEachOffset(change.reset.value_or(OffsetTable()), [&](const QueueKey& queue, int64_t to) {
     Set(queue, to);
@@ -216,7 +232,7 @@ void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record
 
 // As a record says.
 void ConsumerOffsets::Set(const QueueKey& queue, int64_t offset) {
-  offsets_[queue.first][queue.second] = offset;
+  FindOrMake(queue.first)[queue.second] = offset;
   resets_.erase(queue);
   unlogged_.erase(queue);
   logged_.erase(queue);
@@ -249,11 +265,13 @@ bool ConsumerOffsets::ClampTo(
   return clamped;
 }
 
-std::string ConsumerOffsets::ToJson(Context& ctx) const {
-  const OffsetsState state{.offset_table = {offsets_.begin(), offsets_.end()}};
-  std::string text;
-  ctx.executor().Offload(ctx, [&] { text = wire::ToJson(state); });
-  return text;
+Result<OffsetsState> ConsumerOffsets::CopyOffsets(Context& ctx) const {
+  OffsetsState state;
+  RMQ_TRY(ForEachInSteps(ctx, offsets_, [&](const std::string& key, const QueueOffsets& queues) {
+    state.offset_table.emplace_hint(state.offset_table.end(), key, queues);
+    ctx.Spend(std::ssize(queues));
+  }));
+  return state;
 }
 
 std::optional<QueueOffset> ConsumerOffsets::Find(std::string_view group, std::string_view topic,
@@ -279,7 +297,7 @@ void ConsumerOffsets::Commit(std::string_view group, std::string_view topic, int
     if (present != queues->second.end() && present->second == offset.value) return;
   }
   KeepLogged(queue);
-  offsets_[queue.first][queue_id] = offset.value;
+  (queues == offsets_.end() ? FindOrMake(queue.first) : queues->second)[queue_id] = offset.value;
   resets_.erase(queue);
   AddUnlogged(std::move(queue));
 }
@@ -319,37 +337,43 @@ std::vector<std::pair<std::string_view, const QueueOffsets*>> ConsumerOffsets::O
        at != offsets_.end() && TopicOfKey(at->first) == topic; ++at) {
     groups.emplace_back(GroupOfKey(at->first), &at->second);
   }
-  RMQ_SIM_ASSERT(offsets_.size() > kMostScannedOffsetKeys ||
-                 groups.size() == GroupsOf(topic).size());
   return groups;
 }
 
 std::set<std::string> ConsumerOffsets::TopicsOf(std::string_view group) const {
   std::set<std::string> topics;
-  for (const auto& [key, queues] : offsets_) {
-    if (GroupOfKey(key) == group) topics.emplace(TopicOfKey(key));
+  for (auto at = by_group_.lower_bound({group, ""}); at != by_group_.end() && at->first == group;
+       ++at) {
+    topics.emplace_hint(topics.end(), at->second);
   }
   return topics;
 }
 
-std::map<std::string, std::set<std::string>> ConsumerOffsets::TopicsOfGroups() const {
-  std::map<std::string, std::set<std::string>> groups;
-  for (auto at = offsets_.begin(); at != offsets_.end();) {
-    if (wire::IsLiteQueue(at->first)) {
-      at = offsets_.lower_bound(BehindPrefix(std::string(wire::kLiteQueuePrefix)));
-      continue;
+std::set<std::string> ConsumerOffsets::OrdinaryTopicsOf(std::string_view group) const {
+  std::set<std::string> topics;
+  for (auto at = by_group_.lower_bound({group, ""}); at != by_group_.end() && at->first == group;) {
+    if (wire::IsLiteQueue(at->second)) {
+      at = by_group_.lower_bound({group, BehindPrefix(std::string(wire::kLiteQueuePrefix))});
+    } else {
+      topics.emplace_hint(topics.end(), (at++)->second);
     }
-    groups[std::string(GroupOfKey(at->first))].emplace(TopicOfKey(at->first));
-    ++at;
   }
-  return groups;
+  return topics;
+}
+
+std::optional<std::string> ConsumerOffsets::GroupAfter(std::string_view group) const {
+  const auto next = by_group_.lower_bound({std::string(group) + '\0', ""});
+  return next == by_group_.end() ? std::nullopt : std::optional(std::string(next->first));
+}
+
+bool ConsumerOffsets::HasOffsets(std::string_view group) const {
+  const auto first = by_group_.lower_bound({group, ""});
+  return first != by_group_.end() && first->first == group;
 }
 
 std::set<std::string> ConsumerOffsets::GroupsOf(std::string_view topic) const {
   std::set<std::string> groups;
-  for (const auto& [key, queues] : offsets_) {
-    if (TopicOfKey(key) == topic) groups.emplace(GroupOfKey(key));
-  }
+  for (const auto& [group, queues] : OfTopic(topic)) groups.emplace_hint(groups.end(), group);
   return groups;
 }
 
@@ -363,31 +387,28 @@ OffsetsChange ConsumerOffsets::Clone(std::string_view from_group, std::string_vi
   return {.replace = std::move(copies)};
 }
 
-void ConsumerOffsets::RemoveGroup(std::string_view group) {
-  RemoveIf([&](std::string_view key) { return GroupOfKey(key) == group; });
+QueueOffsets& ConsumerOffsets::FindOrMake(const std::string& key) {
+  const auto [row, is_new] = offsets_.try_emplace(key);
+  if (is_new) by_group_.emplace(GroupOfKey(row->first), TopicOfKey(row->first));
+  return row->second;
 }
 
-void ConsumerOffsets::RemoveIf(const std::function<bool(std::string_view key)>& matches) {
-  std::erase_if(resets_, [&](const auto& reset) { return matches(reset.first.first); });
-  std::erase_if(logged_, [&](const auto& logged) { return matches(logged.first.first); });
-  for (auto* queues : {&unlogged_, &in_flight_}) {
-    std::erase_if(*queues, [&](const QueueKey& queue) { return matches(queue.first); });
-  }
-  if (std::erase_if(offsets_, [&](const auto& entry) { return matches(entry.first); }) > 0) {
-    MarkChanged();
-  }
+void ConsumerOffsets::RemoveKey(const std::string& key) {
+  EraseKey(resets_, key);
+  EraseKey(logged_, key);
+  EraseKey(unlogged_, key);
+  EraseKey(in_flight_, key);
+  by_group_.erase({GroupOfKey(key), TopicOfKey(key)});
+  if (offsets_.erase(key) > 0) MarkChanged();
+  RMQ_ASSERT(by_group_.size() == offsets_.size());
+}
+
+void ConsumerOffsets::RemoveGroup(std::string_view group) {
+  for (const std::string& topic : TopicsOf(group)) RemoveKey(OffsetKey(topic, group));
 }
 
 void ConsumerOffsets::RemoveTopic(std::string_view topic) {
-  const QueueKey first(OffsetKey(topic, ""), INT32_MIN);
-  const QueueKey end(BehindPrefix(first.first), INT32_MIN);
-  EraseRange(resets_, first, end);
-  EraseRange(logged_, first, end);
-  EraseRange(unlogged_, first, end);
-  EraseRange(in_flight_, first, end);
-  EraseRange(offsets_, first.first, end.first);
-  RMQ_SIM_ASSERT(offsets_.size() > kMostScannedOffsetKeys || GroupsOf(topic).empty());
-  MarkChanged();
+  for (const std::string& group : GroupsOf(topic)) RemoveKey(OffsetKey(topic, group));
 }
 
 void ConsumerOffsets::BeginAnew(std::string_view topic, int32_t queue_id) {

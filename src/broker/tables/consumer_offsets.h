@@ -98,11 +98,9 @@ struct OffsetsState {
 class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
  public:
   // `clock` outlives it.
-  explicit ConsumerOffsets(const runtime::Clock& clock)
-      : Table("consumerOffset", Policy::kSnapshot), clock_(clock) {}
+  explicit ConsumerOffsets(const runtime::Clock& clock) : Table("consumerOffset"), clock_(clock) {}
 
-  Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                    CommitLogOffset log_end) override;
+  Result<void> FinishLoading(Context& ctx, runtime::Log& log, runtime::Directory& config) override;
   void BecomeMaster(int64_t term) override;
   void BecomeReplica() override;
 
@@ -133,14 +131,17 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
 
   const QueueOffsets* FindAll(std::string_view group, std::string_view topic) const;
   // By "topic@group".
-  const std::map<std::string, QueueOffsets, std::less<>>& all() const { return offsets_; }
+  const Rows<std::string, QueueOffsets>& all() const { return offsets_; }
 
   // The groups with offsets of a topic, and those.
   std::vector<std::pair<std::string_view, const QueueOffsets*>> OfTopic(
       std::string_view topic) const;
   std::set<std::string> TopicsOf(std::string_view group) const;
-  // Without lite topics, of which there may be millions.
-  std::map<std::string, std::set<std::string>> TopicsOfGroups() const;
+  // The same without lite topics, of which there may be millions.
+  std::set<std::string> OrdinaryTopicsOf(std::string_view group) const;
+  // The first group after `group`, in the order of names, that has an offset. Empty: there is none.
+  std::optional<std::string> GroupAfter(std::string_view group) const;
+  bool HasOffsets(std::string_view group) const;
   std::set<std::string> GroupsOf(std::string_view topic) const;
   // The change that copies all offsets of a group, of one topic if that is not empty.
   OffsetsChange Clone(std::string_view from_group, std::string_view to_group,
@@ -150,9 +151,8 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   // The next message of the queue has offset 0 again: no group may skip it.
   void BeginAnew(std::string_view topic, int32_t queue_id);
 
-  // What GET_ALL_CONSUMER_OFFSET answers. A million offsets take a while, in which others are
-  // served.
-  std::string ToJson(Context& ctx) const;
+  // What GET_ALL_CONSUMER_OFFSET answers, copied in steps.
+  Result<OffsetsState> CopyOffsets(Context& ctx) const;
 
   // --- commits that no record has ---
   bool has_unlogged() const { return !unlogged_.empty(); }
@@ -181,18 +181,21 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   };
 
   void ApplyChange(OffsetsChange change, const RecordInfo& record) override;
-  OffsetsState CopyState() const override;
+  Result<OffsetsState> CopyState(Context& ctx) const override;
   void ReplaceState(OffsetsState state) override;
   [[nodiscard]] std::string_view rows_property() const override { return "offsetTable"; }
   void Set(const QueueKey& queue, int64_t offset);
   void KeepLogged(const QueueKey& queue);
   void AddUnlogged(QueueKey queue);
-  void RemoveIf(const std::function<bool(std::string_view key)>& matches);
+  QueueOffsets& FindOrMake(const std::string& key);
+  void RemoveKey(const std::string& key);
   void RemoveTopic(std::string_view topic);
   OffsetTable UnloggedOffsets() const;
 
   const runtime::Clock& clock_;
-  std::map<std::string, QueueOffsets, std::less<>> offsets_;  // by "topic@group"
+  Rows<std::string, QueueOffsets> offsets_;  // by "topic@group"
+  // The group and the topic of each of those keys, as views of it.
+  std::set<std::pair<std::string_view, std::string_view>> by_group_;
   std::map<QueueKey, PendingReset> resets_;
   std::set<QueueKey> unlogged_;
   std::set<QueueKey> in_flight_;  // taken for a record that has neither been applied nor failed

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/sim_assert.h"
+#include "store/files/state_file.h"
 #include "store/replicated_log.h"
 #include "wire/name_rules.h"
 
@@ -65,9 +66,9 @@ void DeliveryProgress::BecomeMaster(int64_t /*term*/) {
   follows_ = false;
 }
 
-Result<void> DeliveryProgress::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                                    CommitLogOffset log_end) {
-  RMQ_TRY(state_.delays, ReadDelayProgress(ctx, log, config));
+Result<void> DeliveryProgress::Load(Context& ctx, runtime::Directory& config) {
+  const CommitLogOffset log_end = store_.log().written();
+  RMQ_TRY(state_.delays, ReadDelayProgress(ctx, log_, config));
   state_.log_end = log_end.value;
   Rebase(log_end);
   return {};

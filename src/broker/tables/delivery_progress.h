@@ -39,7 +39,7 @@ class DeliveryProgress final : public Table<Deliveries, Deliveries> {
   // All but `timers` outlive it.
   DeliveryProgress(Proposer& proposer, runtime::Runtime& runtime, store::MessageStore& store,
                    store::TimerOptions timers)
-      : Table("deliveryProgress", Policy::kSnapshot),
+      : Table("deliveryProgress"),
         proposer_(proposer),
         log_(runtime.log()),
         store_(store),
@@ -55,14 +55,14 @@ class DeliveryProgress final : public Table<Deliveries, Deliveries> {
   // HA-14: a start finds in the log what was delivered. Durable when it returns.
   Result<void> Forget(Context& ctx, runtime::Directory& config);
 
-  Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                    CommitLogOffset log_end) override;
-  Result<void> Save(Context& ctx, runtime::Directory& config) override;
+  Result<void> Load(Context& ctx, runtime::Directory& config);
+  // Writes the files if a replica has news for them.
+  Result<void> Save(Context& ctx, runtime::Directory& config);
   void BecomeMaster(int64_t term) override;
 
  private:
   void ApplyChange(Deliveries change, const RecordInfo& record) override;
-  [[nodiscard]] Deliveries CopyState() const override { return state_; }
+  Result<Deliveries> CopyState(Context& /*ctx*/) const override { return state_; }
   void ReplaceState(Deliveries state) override;
   Result<void> WriteDelays(Context& ctx, runtime::Directory& config,
                            const wire::DelayOffsetSerializeWrapper& delays);

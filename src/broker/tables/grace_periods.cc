@@ -17,6 +17,7 @@ constexpr seconds kGraceRecordInterval{2};
 constexpr int64_t kGraceRoundingMs = 2;
 // Beside its name, the JSON of a period takes no more.
 constexpr size_t kGracePeriodJsonSize = 64;
+constexpr int kPeriodsOfARecord = 128;
 // More than 30 years, and it fits into nanoseconds.
 constexpr int64_t kLatestGraceMs = int64_t{1} << 40;
 
@@ -39,6 +40,12 @@ void GracePeriods::ApplyChange(GracePeriodsChange change, const RecordInfo& /*re
   for (const std::string& name : change.remove) state_.periods.erase(name);
   for (const auto& [name, period] : change.set) state_.periods[name] = period;
   MarkChanged();
+}
+
+Result<GracePeriodsState> GracePeriods::CopyState(Context& ctx) const {
+  GracePeriodsState state{.term = state_.term, .clock = state_.clock};
+  RMQ_TRY(CopyInSteps(ctx, state_.periods, state.periods));
+  return state;
 }
 
 void GracePeriods::ReplaceState(GracePeriodsState state) {
@@ -78,8 +85,8 @@ std::optional<GracePeriods::Period> GracePeriods::Find(const std::string& name) 
   return PeriodOf(found->second);
 }
 
-GracePeriods::List GracePeriods::FindAll(const std::string& prefix) const {
-  List periods;
+std::map<std::string, GracePeriods::Period> GracePeriods::FindAll(const std::string& prefix) const {
+  std::map<std::string, Period> periods;
   for (auto at = recorded().lower_bound(prefix);
        at != recorded().end() && at->first.starts_with(prefix); ++at) {
     periods[at->first] = PeriodOf(at->second);
@@ -94,43 +101,68 @@ nanoseconds GracePeriods::Left(const std::string& name, nanoseconds length) cons
 
 // --- writing ---
 
-void GracePeriods::Run(Context& ctx, const std::function<List()>& list_periods) {
+void GracePeriods::List::Add(std::string name, const Period& period) {
+  // One more millisecond covers the rounding of the clock.
+  const int64_t left = std::chrono::ceil<milliseconds>(period.left).count();
+  const int64_t ends_at = table_.now() + (left > 0 ? ClampGraceTime(left) + 1 : 0);
+  table_.listed_[std::move(name)] = {.ends_at = ends_at, .count = period.count};
+}
+
+void GracePeriods::Run(Context& ctx, const Lister& list_periods) {
   // The next master relies on the periods only if this one has written a record.
   if (!recorded().empty()) Write({}, {}, Flush::kAsMessages);
   while (ctx.SleepFor(kGraceRecordInterval).has_value()) {
-    if (!log_.HasProposalFor(*this)) Record(list_periods());
+    if (log_.HasProposalFor(*this)) continue;
+    proposed_.clear();
+    List list(*this);
+    if (!list_periods(ctx, list).has_value() || !RecordListed(ctx).has_value()) break;
   }
+  listed_.clear();
 }
 
-void GracePeriods::Record(const List& periods) {
+bool GracePeriods::IsRecorded(const std::string& name, const RecordedPeriod& period) const {
+  const auto known = recorded().find(name);
   const int64_t clock = now();
-  std::map<std::string, RecordedPeriod> set;
-  proposed_.clear();
-  for (const auto& [name, period] : periods) {
-    // One more millisecond covers the rounding of the clock.
-    const int64_t left = std::chrono::ceil<milliseconds>(period.left).count();
-    const int64_t ends_at = left > 0 ? clock + ClampGraceTime(left) + 1 : clock;
-    const auto known = recorded().find(name);
-    if (known != recorded().end() && known->second.count == period.count &&
-        std::abs(std::max(known->second.ends_at, clock) - ends_at) <= kGraceRoundingMs) {
-      continue;
-    }
-    set[name] = {.ends_at = ends_at, .count = period.count};
-    proposed_.insert(name);
-  }
-  std::vector<std::string> remove;
+  return known != recorded().end() && known->second.count == period.count &&
+         std::abs(std::max(known->second.ends_at, clock) - std::max(period.ends_at, clock)) <=
+             kGraceRoundingMs;
+}
+
+Result<void> GracePeriods::RecordListed(Context& ctx) {
+  std::vector<std::string> unlisted;
   bool needs_clock = false;
-  for (const auto& [name, period] : recorded()) {
-    if (!periods.contains(name)) remove.push_back(name);
-    needs_clock |= period.ends_at > state_.clock;
-  }
-  if (!set.empty() || !remove.empty() || needs_clock) Write(set, remove, Flush::kAsMessages);
+  RMQ_TRY(
+      ForEachInSteps(ctx, recorded(), [&](const std::string& name, const RecordedPeriod& period) {
+        if (!listed_.contains(name)) unlisted.push_back(name);
+        needs_clock |= period.ends_at > state_.clock;
+      }));
+  do {
+    // A period leaves the list in the step that proposes it, so Remove always finds it.
+    std::map<std::string, RecordedPeriod> set;
+    std::vector<std::string> remove;
+    for (int i = 0; i < kPeriodsOfARecord && !listed_.empty(); ++i) {
+      auto period = listed_.extract(listed_.begin());
+      if (IsRecorded(period.key(), period.mapped())) continue;
+      proposed_.insert(period.key());
+      set.insert(std::move(period));
+    }
+    for (int i = 0; i < kPeriodsOfARecord && !unlisted.empty(); ++i) {
+      remove.push_back(std::move(unlisted.back()));
+      unlisted.pop_back();
+    }
+    if (std::exchange(needs_clock, false) || !set.empty() || !remove.empty()) {
+      Write(set, remove, Flush::kAsMessages);
+    }
+    RMQ_TRY(ctx.Pace(kPeriodsOfARecord));
+  } while (!listed_.empty() || !unlisted.empty());
+  return {};
 }
 
 GracePeriods::Removals GracePeriods::Remove(const std::vector<std::string>& names) {
   const bool may_be_applied_later = !proposed_.empty() && log_.HasProposalFor(*this);
   std::vector<std::string> remove;
   for (const std::string& name : names) {
+    listed_.erase(name);
     if (recorded().contains(name) || (may_be_applied_later && proposed_.contains(name))) {
       remove.push_back(name);
     }

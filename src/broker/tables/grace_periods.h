@@ -1,4 +1,4 @@
-// GracePeriods keeps the waits of a master running through a change of master; gracePeriods.json.
+// GracePeriods keeps the waits of a master running through a change of master.
 //
 // A master waits for absent clients: for the renewal of a lock or a lease, for a lite consumer's
 // next request, for the outcome of a transaction. It keeps these times in memory, because a record
@@ -74,23 +74,33 @@ class GracePeriods final : public Table<GracePeriodsChange, GracePeriodsState> {
     nanoseconds left{};  // 0 or less: it is over
     int32_t count = 0;   // for an owner that limits its attempts
   };
-  // By name. A name begins with a word that is its owner's alone.
-  using List = std::map<std::string, Period>;
+  // The periods that the owners have now. Remove takes a name out of it, so a renewal may come
+  // between the steps in which it is made.
+  class List {
+   public:
+    explicit List(GracePeriods& table) : table_(table) {}
+    // A name begins with a word that is its owner's alone.
+    void Add(std::string name, const Period& period);
+
+   private:
+    GracePeriods& table_;
+  };
+  using Lister = std::function<Result<void>(Context&, List&)>;
   using Removals = std::vector<Proposer::Outcome>;
 
   // Both outlive it.
   GracePeriods(MetadataLog& log, const runtime::Clock& clock)
-      : Table("gracePeriods", Policy::kDerived), log_(log), clock_(clock) {}
+      : Table("gracePeriods"), log_(log), clock_(clock) {}
 
   // Call it when a master begins to serve, and before all other methods. `previous_term` is that of
   // the master before it. If that master has written no record here, it may have been of an earlier
   // release and have taken renewals, so all periods begin afresh.
   void Resume(int64_t term, int64_t previous_term);
-  // Keeps the table equal to what `list_periods` returns, until `ctx` ends.
-  void Run(Context& ctx, const std::function<List()>& list_periods);
+  // Keeps the table equal to what `list_periods` lists, until `ctx` ends.
+  void Run(Context& ctx, const Lister& list_periods);
 
   [[nodiscard]] std::optional<Period> Find(const std::string& name) const;
-  [[nodiscard]] List FindAll(const std::string& prefix) const;
+  [[nodiscard]] std::map<std::string, Period> FindAll(const std::string& prefix) const;
   // What is left for a client that this master has not heard. Without a recorded period, it has
   // `length` from Resume on.
   [[nodiscard]] nanoseconds Left(const std::string& name, nanoseconds length) const;
@@ -102,14 +112,15 @@ class GracePeriods final : public Table<GracePeriodsChange, GracePeriodsState> {
 
  private:
   void ApplyChange(GracePeriodsChange change, const RecordInfo& record) override;
-  [[nodiscard]] GracePeriodsState CopyState() const override { return state_; }
+  Result<GracePeriodsState> CopyState(Context& ctx) const override;
   void ReplaceState(GracePeriodsState state) override;
 
   [[nodiscard]] int64_t now() const;
   // Empty if this master may not rely on them.
   [[nodiscard]] const std::map<std::string, RecordedPeriod>& recorded() const;
   [[nodiscard]] Period PeriodOf(const RecordedPeriod& period) const;
-  void Record(const List& periods);
+  Result<void> RecordListed(Context& ctx);
+  [[nodiscard]] bool IsRecorded(const std::string& name, const RecordedPeriod& period) const;
   std::vector<Proposer::Outcome> Write(const std::map<std::string, RecordedPeriod>& set,
                                        const std::vector<std::string>& remove, Flush flush);
 
@@ -123,7 +134,8 @@ class GracePeriods final : public Table<GracePeriodsChange, GracePeriodsState> {
   int64_t previous_term_ = 0;
   Tick resumed_at_;
   int64_t resumed_clock_ = 0;
-  std::set<std::string> proposed_;  // the names that the last call of Record has set
+  std::map<std::string, RecordedPeriod> listed_;  // and not yet compared with the table
+  std::set<std::string> proposed_;  // the names that the last call of RecordListed has set
 };
 
 }  // namespace rmq::broker

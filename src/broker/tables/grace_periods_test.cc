@@ -38,8 +38,9 @@ struct WaitingMaster {
   seconds SecondsLeft() { return std::chrono::round<seconds>(periods().Left("slow", minutes(1))); }
   void Serve(seconds time) {
     Context limited = ctx.WithTimeout(time);
-    periods().Run(limited, [this] {
-      return GracePeriods::List{{"slow", {.left = periods().Left("slow", minutes(1))}}};
+    periods().Run(limited, [this](Context&, GracePeriods::List& list) {
+      list.Add("slow", {.left = periods().Left("slow", minutes(1))});
+      return Result<void>();
     });
   }
 

@@ -23,8 +23,8 @@ Result<wire::LiteGroup> CheckLiteGroup(Metadata& metadata, std::string_view grou
 
 std::vector<BoundGroup> BoundGroups(Metadata& metadata, std::string_view parent) {
   std::vector<BoundGroup> groups;
-  for (const auto& [name, config] : metadata.groups().all()) {
-    std::optional<wire::LiteGroup> settings = wire::LiteGroup::Of(config.attributes);
+  for (const std::string& name : metadata.groups().bound()) {
+    std::optional<wire::LiteGroup> settings = metadata.groups().FindLite(name);
     if (settings.has_value() && (parent.empty() || settings->parent == parent)) {
       groups.push_back({.name = name, .settings = *std::move(settings)});
     }
@@ -49,7 +49,7 @@ Result<void> ForEachLightQueue(Context* ctx, const store::MessageStore& store,
     for (const store::QueueInfo& queue : queues) visit(queue);
     if (queues.size() < kQueuesInOneTurn) return {};
     after = std::move(queues.back().topic);
-    if (ctx != nullptr) RMQ_TRY(ctx->Yield());
+    if (ctx != nullptr) RMQ_TRY(ctx->AwaitTurn());
   }
 }
 

@@ -53,14 +53,15 @@ void LiteSubscriptions::ApplyChange(LiteSubscriber change, const RecordInfo& /*r
   MarkChanged();
 }
 
-LiteSubscribers LiteSubscriptions::CopyState() const {
+Result<LiteSubscribers> LiteSubscriptions::CopyState(Context& ctx) const {
   LiteSubscribers state;
-  for (const auto& [name, group] : groups_) {
+  RMQ_TRY(ForEachInSteps(ctx, groups_, [&](const std::string& name, const Group& group) {
     for (const auto& [client_id, topics] : group.topics) {
       state.clients.push_back(
           {.group = name, .client_id = client_id, .add = {topics.begin(), topics.end()}});
+      ctx.Spend(std::ssize(topics));
     }
-  }
+  }));
   return state;
 }
 

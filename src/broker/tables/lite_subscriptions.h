@@ -55,7 +55,7 @@ class LiteSubscriptions final : public Table<LiteSubscriber, LiteSubscribers> {
   };
   using Groups = std::map<std::string, Group, std::less<>>;
 
-  LiteSubscriptions() : Table("liteSubscriptions", Policy::kDerived) {}
+  LiteSubscriptions() : Table("liteSubscriptions") {}
 
   // `added` is called for each new subscription. It may be empty.
   using Added = std::function<void(const std::string& group, const std::string& lite_topic)>;
@@ -69,7 +69,7 @@ class LiteSubscriptions final : public Table<LiteSubscriber, LiteSubscribers> {
 
  private:
   void ApplyChange(LiteSubscriber change, const RecordInfo& record) override;
-  [[nodiscard]] LiteSubscribers CopyState() const override;
+  Result<LiteSubscribers> CopyState(Context& ctx) const override;
   void ReplaceState(LiteSubscribers state) override;
   void Remove(Group& group, const std::string& client_id, const std::string& lite_topic);
 

@@ -17,11 +17,11 @@ void MessageFloors::ApplyChange(FloorsChange change, const RecordInfo& record) {
   MarkChanged();
 }
 
-FloorsState MessageFloors::CopyState() const {
+Result<FloorsState> MessageFloors::CopyState(Context& ctx) const {
   FloorsState state;
-  for (const auto& [topic, floor] : floors_.all()) {
+  RMQ_TRY(ForEachInSteps(ctx, floors_.all(), [&](const std::string& topic, CommitLogOffset floor) {
     state.floors.emplace_hint(state.floors.end(), topic, floor.value);
-  }
+  }));
   return state;
 }
 

@@ -40,15 +40,14 @@ struct FloorsState {
 class MessageFloors final : public Table<FloorsChange, FloorsState> {
  public:
   // `floors` outlives it.
-  explicit MessageFloors(store::Floors& floors)
-      : Table("messageFloors", Policy::kSnapshot), floors_(floors) {}
+  explicit MessageFloors(store::Floors& floors) : Table("messageFloors"), floors_(floors) {}
 
   // Without a record: later messages must not lie below a floor. False: no floor lay behind it.
   bool ClampTo(CommitLogOffset log_end);
 
  private:
   void ApplyChange(FloorsChange change, const RecordInfo& record) override;
-  [[nodiscard]] FloorsState CopyState() const override;
+  Result<FloorsState> CopyState(Context& ctx) const override;
   void ReplaceState(FloorsState state) override;
 
   store::Floors& floors_;

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
+#include <ranges>
 #include <utility>
 
 #include "base/assert.h"
@@ -19,24 +19,33 @@
 namespace rmq::broker {
 namespace {
 
-// A backup could name a greater offset than the tables have.
-constexpr store::StateFile kCheckpointFile{
-    "metadataCheckpoint.json", store::StateFile::Policy::kDerived, /*keeps_backup=*/false};
 constexpr milliseconds kOffsetsInterval{100};
 constexpr seconds kMetadataRetryPause{1};
 constexpr minutes kUnreadableLogTimeout{2};
 constexpr minutes kFullDiskTimeout{1};
+// META-19. A snapshot of this size is always worth writing. A larger one has to be earned by
+// records, or by waiting at this rate.
+constexpr int64_t kSmallSnapshotBytes = 32 << 10;
+constexpr int64_t kSnapshotBytesPerSecond = 8 << 10;
 
-struct MetadataCheckpoint {
-  int64_t applied_offset = 0;
-  std::map<std::string, int64_t> files;  // their own applied offsets, by table
-
-  template <typename V>
-  void Fields(V& v) {
-    v.Field("appliedOffset", applied_offset);
-    v.Field("files", files);
+// META-16.
+Result<std::vector<StateMachine::Parsed>> ParseSnapshot(const std::vector<StateMachine*>& tables,
+                                                        std::string_view snapshot) {
+  const auto lines = SplitLines(snapshot);
+  std::vector<StateMachine::Parsed> parsed;
+  for (StateMachine* table : tables) {
+    if (!lines.contains(table->name())) {
+      return Fail(
+          ErrorCode::kCorruption,
+          fmt::format("the snapshot lacks the table {}. If its sender runs a release before "
+                      "0.4.0, stop all brokers of this replica group, and start them with "
+                      "one release",
+                      table->name()));
+    }
+    RMQ_TRY(parsed.emplace_back(), table->Parse(lines.at(table->name())));
   }
-};
+  return parsed;
+}
 
 }  // namespace
 
@@ -59,13 +68,13 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       grace_periods_(log_, runtime.clock()),
       recoveries_(log_),
       stored_bytes_(log_, config, store, runtime.clock()),
-      owed_(offsets_, runtime.clock()) {
-  for (StateMachine* table : std::initializer_list<StateMachine*>{
-           &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_, &leases_,
-           &request_modes_, &users_, &rewinds_, &catalog_, &floors_, &lite_subscriptions_,
-           &grace_periods_, &shared_settings_, &recoveries_, &stored_bytes_, &owed_}) {
-    log_.Add(*table);
-  }
+      owed_(offsets_, runtime.clock()),
+      files_(runtime.log(),
+             {&topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &leases_,
+              &request_modes_, &users_, &rewinds_, &catalog_, &floors_, &lite_subscriptions_,
+              &grace_periods_, &shared_settings_, &recoveries_, &stored_bytes_, &owed_}) {
+  for (StateMachine* table : files_.tables()) log_.Add(*table);
+  log_.Add(deliveries_);  // It has files of its own.
   store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });
 }
 
@@ -75,35 +84,20 @@ Result<void> Metadata::Load(Context& ctx,
                             const std::function<Result<bool>(Context&)>& may_lack_table) {
   RMQ_TRY(directory_, runtime_.files().OpenDirectory(
                           ctx, fmt::format("{}/config", config_.store_root), /*create=*/true));
-  MetadataCheckpoint file;
-  const auto parse = [&](std::string_view text) -> Result<void> {
-    RMQ_TRY(file, wire::FromJsonFile<MetadataCheckpoint>(text));
+  const auto lost = [&](Context& own, const Error& why) -> Result<void> {
+    if (!may_lack_table) return Fail(why);
+    RMQ_TRY(const bool may_lack, may_lack_table(own));
+    if (!may_lack) return Fail(why);
+    RMQ_LOG_EVENT(runtime_.log(), kWarn, "broker", "store.file-lost",
+                  "{}; going on without, until the leader sends it", why.message());
+    lacking_ = why.message();
     return {};
   };
-  RMQ_TRY(kCheckpointFile.Load(ctx, runtime_.log(), *directory_, parse));
-  checkpoint_ = CommitLogOffset{file.applied_offset};
-  for (StateMachine* table : log_.tables()) {
-    using enum StateMachine::Origin;
-    const Result<void> loaded =
-        table->Load(ctx, runtime_.log(), *directory_, store_.log().written());
-    if (!loaded.has_value()) {
-      // The progress of deliveries is not saved with a snapshot, but when the log has caught up.
-      if (loaded.error().code() != ErrorCode::kCorruption || !may_lack_table ||
-          table == &deliveries_)
-        return loaded;
-      RMQ_TRY(const bool may_lack, may_lack_table(ctx));
-      if (!may_lack) return loaded;
-      RMQ_LOG_EVENT(runtime_.log(), kWarn, "broker", "store.file-lost",
-                    "{}; going on without, until the leader sends it", loaded.error().message());
-      lacking_.push_back({.table = table, .why = loaded.error().message()});
-    }
-    // The checkpoint does not speak of an older file that was put in its place.
-    const bool is_current = table->origin() == kNoFile ||
-                            (table->origin() == kFile &&
-                             table->saved_offset().value >= file.files[std::string(table->name())]);
-    if (is_current && table->applied_offset() < checkpoint_) table->Advance(checkpoint_);
-    must_save_ |= table->origin() == kFileWithoutOffset;
-  }
+  RMQ_TRY(files_.Load(ctx, *directory_, store_.log().written(), lost));
+  RMQ_TRY(deliveries_.Load(ctx, *directory_));
+  checkpoint_ = log_.applied_offset();
+  must_save_ = std::ranges::contains(log_.tables(), StateMachine::Origin::kFileWithoutOffset,
+                                     &StateMachine::origin);
   return {};
 }
 
@@ -112,7 +106,7 @@ Result<void> Metadata::CheckTables() const {
   return Fail(
       ErrorCode::kUnavailable,
       fmt::format("{}. This member neither serves nor leads before a leader has sent it that table",
-                  lacking_.front().why));
+                  lacking_));
 }
 
 Result<void> Metadata::AwaitTables(Context& ctx) {
@@ -148,10 +142,9 @@ void Metadata::AdoptStoredTopics() {
   }
 }
 
-// POP-17. The leases are saved first: saving the offsets removes the sign that leases are stale.
+// POP-17.
 Result<void> Metadata::ReplaceLeases(Context& ctx, const std::vector<QueueChange>& queues) {
   leases_.Adopt(queues);
-  RMQ_TRY(leases_.Save(ctx, *directory_));
   return Save(ctx);
 }
 
@@ -266,36 +259,44 @@ void Metadata::FlushOffsetsPeriodically(Context& ctx) {
 
 // --- the files ---
 
+bool Metadata::has_unsaved() const {
+  return files_.are_behind() || log_.applied_offset() != checkpoint_;
+}
+
 // META-5.
 Result<void> Metadata::Save(Context& ctx) {
   RMQ_TRY(const auto saving, saving_.Lock(ctx));
-  const CommitLogOffset applied = log_.applied_offset();
-  if (applied < checkpoint_) RMQ_TRY(SaveCheckpoint(ctx, applied));
-  for (StateMachine* table : log_.tables()) {
-    // META-14: the corrupt files tell the next start that the table is still lacking.
-    if (std::ranges::count(lacking_, table, &LackingTable::table) > 0) continue;
-    RMQ_TRY(table->Save(ctx, *directory_));
+  // META-14: the corrupt files tell the next start that tables are still lacking.
+  if (!lacking_.empty()) return {};
+  if (has_unsaved()) {
+    RMQ_TRY(TableCopies copies, log_.CopyTables(ctx));
+    const CommitLogOffset applied = log_.applied_offset();
+    const int64_t applied_bytes = log_.applied_bytes();
+    checkpoint_ = std::min(checkpoint_, applied);
+    RMQ_TRY(files_.Save(ctx, *directory_, std::move(copies)));
+    // A snapshot may have taken the tables back meanwhile.
+    checkpoint_ = std::min(applied, log_.applied_offset());
+    saved_bytes_ = applied_bytes;
+    unsaved_since_.reset();
   }
-  // A snapshot may have taken the tables back meanwhile.
-  return SaveCheckpoint(ctx, std::min(applied, log_.applied_offset()));
+  return deliveries_.Save(ctx, *directory_);
 }
 
-Result<void> Metadata::SaveCheckpoint(Context& ctx, CommitLogOffset checkpoint) {
-  RMQ_ASSERT(saving_.locked());
-  RMQ_ASSERT(checkpoint <= log_.applied_offset());
-  RMQ_BUGGIFY_PAUSE(ctx, "broker: tables change before their checkpoint");
-  if (checkpoint == checkpoint_) return {};
-  MetadataCheckpoint file{.applied_offset = checkpoint.value};
-  for (const StateMachine* table : log_.tables()) {
-    file.files[std::string(table->name())] = table->saved_offset().value;
-  }
-  RMQ_TRY(kCheckpointFile.Save(ctx, *directory_, wire::ToJson(file)));
-  checkpoint_ = checkpoint;
-  return {};
+// META-19.
+bool Metadata::IsSaveDue(Tick now) {
+  if (!has_unsaved()) return false;
+  if (!unsaved_since_.has_value()) unsaved_since_ = now;
+  const int64_t earned = kSmallSnapshotBytes + (log_.applied_bytes() - saved_bytes_) +
+                         kSnapshotBytesPerSecond * ((now - *unsaved_since_) / seconds(1));
+  const int64_t file_size = store_.log().file_size();
+  const bool holds_full_file =
+      checkpoint_.value / file_size < store_.log().written().value / file_size;
+  return holds_full_file || (earned >= files_.snapshot_size() &&
+                             !RMQ_BUGGIFY("broker: a snapshot of the tables is not due yet"));
 }
 
-void Metadata::TrySave(Context& ctx) {
-  const Result<void> saved = Save(ctx);
+void Metadata::SaveIfDue(Context& ctx) {
+  const Result<void> saved = IsSaveDue(ctx.Now()) ? Save(ctx) : deliveries_.Save(ctx, *directory_);
   if (saved.has_value() || !ctx.Check().has_value()) return;
   RMQ_REACHED("broker: the tables can't be saved");
   RMQ_LOG_EVENT(runtime_.log(), kError, "broker", "broker.state-not-saved",
@@ -310,7 +311,7 @@ void Metadata::SavePeriodically(Context& ctx) {
       static_cast<void>(save_wanted_.Wait(until_due));
       if (!ctx.Check().has_value()) return;
     }
-    TrySave(ctx);
+    SaveIfDue(ctx);
   }
 }
 
@@ -318,7 +319,7 @@ void Metadata::SavePeriodically(Context& ctx) {
 void Metadata::SaveWhenTopicsChange(Context& ctx) {
   wire::DataVersion saved = topics_.data_version();
   while (topics_.data_version() != saved || topics_.changed().Wait(ctx).has_value()) {
-    if (std::exchange(saved, topics_.data_version()) != topics_.data_version()) TrySave(ctx);
+    if (std::exchange(saved, topics_.data_version()) != topics_.data_version()) SaveIfDue(ctx);
   }
 }
 
@@ -332,42 +333,27 @@ store::Pin Metadata::OldestNeeded() const {
 // --- replicas ---
 
 // The state id, then a line for each table, as in a record.
-Bytes Metadata::TakeSnapshot(Context& ctx) const {
-  std::string text = fmt::format("{}\n", log_.state_id());
-  std::vector<std::pair<std::string_view, StateMachine::Snapshot>> tables;
-  tables.reserve(log_.tables().size());
-  for (const StateMachine* table : log_.tables()) {
-    tables.emplace_back(table->name(), table->TakeSnapshot());
-  }
+Result<Bytes> Metadata::TakeSnapshot(Context& ctx) {
+  RMQ_TRY(TableCopies copies, log_.CopyTables(ctx));
+  const int64_t id = log_.state_id();
+  Bytes snapshot;
   ctx.executor().Offload(ctx, [&] {
-    for (const auto& [name, snapshot] : tables) text += fmt::format("{} {}\n", name, snapshot({}));
+    snapshot = Bytes::Copy(fmt::format("{}\n{}", id, LinesOf(std::exchange(copies, {}))));
   });
-  return Bytes::Copy(text);
+  return snapshot;
 }
 
 Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) {
-  RMQ_ASSERT(!log_.is_master());
   const int64_t id = ParseLeadingInteger(TakePart(snapshot, '\n')).value_or(0);
+  if (id == 0) return Fail(ErrorCode::kCorruption, "the snapshot has no state id");
+  Result<std::vector<StateMachine::Parsed>> parsed;
+  ctx.executor().Offload(ctx, [&] { parsed = ParseSnapshot(log_.tables(), snapshot); });
+  if (!parsed.has_value()) return Fail(parsed.error());
+  RMQ_ASSERT(!log_.is_master());
   log_.ChangedOutsideLog();
   const int64_t while_saving = log_.state_id();
-  std::map<std::string_view, std::string_view> lines;  // by table
-  while (!snapshot.empty()) {
-    std::string_view json = TakePart(snapshot, '\n');
-    const std::string_view name = TakePart(json, ' ');
-    lines[name] = json;
-  }
-  if (id == 0) return Fail(ErrorCode::kCorruption, "the snapshot has no state id");
-  // META-16.
-  for (const StateMachine* table : log_.tables()) {
-    if (lines.contains(table->name())) continue;
-    return Fail(ErrorCode::kCorruption,
-                fmt::format("the snapshot lacks the table {}. If its sender runs a release before "
-                            "0.4.0, stop all brokers of this replica group, and start them with "
-                            "one release",
-                            table->name()));
-  }
-  for (StateMachine* table : log_.tables()) {
-    RMQ_TRY(table->Restore(lines.at(table->name()), store_.log().written()));
+  for (const auto& [table, of_table] : std::views::zip(log_.tables(), *parsed)) {
+    table->Install(of_table, store_.log().written());
   }
   // META-15: a member that is elected next must log the offsets that this leader has not.
   if (!config_.ha.elects()) {

@@ -1,10 +1,11 @@
 // Metadata is all state of a broker beside its messages: the tables, the log that changes them, and
-// their snapshots in storePathRootDir/config. It lives as long as the store, through all roles.
+// their files in storePathRootDir/config. It lives as long as the store, through all roles.
 // Rules: spec/store/metadata.md. One executor.
 #pragma once
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,7 @@
 #include "broker/tables/stored_bytes.h"
 #include "broker/tables/subscription_groups.h"
 #include "broker/tables/subscriptions.h"
+#include "broker/tables/table_files.h"
 #include "broker/tables/topics.h"
 #include "broker/tables/users.h"
 #include "runtime/gate.h"
@@ -39,8 +41,8 @@ class Metadata {
   Metadata(runtime::Runtime& runtime, const BrokerConfig& config, store::MessageStore& store,
            ClientTable& clients);
 
-  // Reads the files. If all copies of a table are corrupt, it asks `may_lack_table`. True: the
-  // table is lacking until InstallSnapshot (META-14). False, or no such function: it fails.
+  // Reads the files. If all copies of one are corrupt, it asks `may_lack_table`. True: its tables
+  // are lacking until InstallSnapshot (META-14). False, or no such function: it fails.
   Result<void> Load(Context& ctx,
                     const std::function<Result<bool>(Context&)>& may_lack_table = nullptr);
   // Fails while a table is lacking, and names its file.
@@ -68,17 +70,18 @@ class Metadata {
   // One change of an operator at a time, from its check against the tables until it is applied.
   Result<runtime::Mutex::Guard> LockChanges(Context& ctx);
 
-  // Writes the tables that have changed. Durable when it returns.
+  // Writes the files, unless they are up to date. Durable when it returns.
   Result<void> Save(Context& ctx);
-  // The same; a failure is logged. The log has the changes anyway.
-  void TrySave(Context& ctx);
+  // The same if the records since the last time are worth it (META-19). A failure is logged,
+  // because the log has the changes anyway.
+  void SaveIfDue(Context& ctx);
   // To be called when flushConsumerOffsetInterval has changed.
   void IntervalChanged() { save_wanted_.NotifyAll(); }
   // Neither a start nor a running recovery needs a record in front of this.
   [[nodiscard]] store::Pin OldestNeeded() const;
 
   // As ha::Host describes them.
-  Bytes TakeSnapshot(Context& ctx) const;
+  Result<Bytes> TakeSnapshot(Context& ctx);
   Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot);
   Result<void> LogWillBeCut(Context& ctx);
 
@@ -106,7 +109,8 @@ class Metadata {
   runtime::Directory& directory() { return *directory_; }
 
  private:
-  Result<void> SaveCheckpoint(Context& ctx, CommitLogOffset checkpoint);
+  [[nodiscard]] bool has_unsaved() const;
+  bool IsSaveDue(Tick now);
   void SavePeriodically(Context& ctx);
   void SaveWhenTopicsChange(Context& ctx);
   void FlushOffsetsPeriodically(Context& ctx);
@@ -137,13 +141,12 @@ class Metadata {
   OwedMessages owed_;
 
   std::unique_ptr<runtime::Directory> directory_;
+  TableFiles files_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this
-  bool must_save_ = false;      // the tables have something that no record has
-  struct LackingTable {
-    const StateMachine* table = nullptr;
-    std::string why;
-  };
-  std::vector<LackingTable> lacking_;
+  int64_t saved_bytes_ = 0;     // MetadataLog::applied_bytes at that time
+  std::optional<Tick> unsaved_since_;
+  bool must_save_ = false;  // the tables have something that no record has
+  std::string lacking_;     // why tables are lacking; empty: none is
   runtime::Condition snapshot_installed_;
   runtime::Mutex saving_;
   runtime::Mutex changing_;

@@ -203,6 +203,21 @@ Result<void> MetadataLog::ApplyCommitted(Context& ctx) {
   }
 }
 
+// META-22.
+Result<TableCopies> MetadataLog::CopyTables(Context& ctx) {
+  RMQ_TRY(const auto applying, applying_.Lock(ctx));
+  for (;;) {
+    const uint64_t generation = cursor_generation_;
+    TableCopies copies;
+    for (const StateMachine* table : tables_) {
+      TableCopy& copy = copies.emplace_back(table, table->change_count());
+      RMQ_TRY(copy.snapshot, table->TakeSnapshot(ctx));
+    }
+    if (generation == cursor_generation_) return copies;
+    RMQ_REACHED("broker: tables are replaced while they are copied");
+  }
+}
+
 // False: no committed record is left.
 Result<bool> MetadataLog::ApplySome(Context& ctx) {
   RMQ_ASSERT(applying_.locked());
@@ -220,8 +235,10 @@ Result<bool> MetadataLog::ApplySome(Context& ctx) {
       std::max(*cursor_, store_.MinOffset(store::kMetadataTopic, 0).value_or(QueueOffset{}));
   cursor_ = from;
   if (from >= queue_end()) return false;
-  RMQ_TRY(const store::GetResult got,
-          store_.Get(ctx, {.topic = store::kMetadataTopic, .queue_id = 0, .from = from}));
+  RMQ_TRY(const store::GetResult got, store_.Get(ctx, {.topic = store::kMetadataTopic,
+                                                       .queue_id = 0,
+                                                       .from = from,
+                                                       .max_bytes = kLargestChange}));
   if (generation != cursor_generation_) return true;
   if (got.messages.empty()) SkipTo(std::max(got.next_begin, from + 1));
   for (const Bytes& bytes : got.messages) {
@@ -277,6 +294,7 @@ void MetadataLog::ApplyRecord(const wire::StoredMessage& record) {
   for (StateMachine* table : tables_) {
     if (lacks_record(table)) table->Advance(record.physical_offset + int64_t{record.total_size});
   }
+  applied_bytes_ += record.total_size;
   RMQ_SIM_ASSERT(applied_offset() > record.physical_offset);
 }
 

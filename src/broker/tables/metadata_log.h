@@ -60,6 +60,11 @@ class MetadataLog final : public Proposer {
   // All tables have the records in front of this.
   [[nodiscard]] CommitLogOffset applied_offset() const;
   [[nodiscard]] bool has_unapplied_records() const;
+  // The size of all records that this process has applied.
+  [[nodiscard]] int64_t applied_bytes() const { return applied_bytes_; }
+  // Copies all tables in steps, and applies no record meanwhile. When it returns, they are copies
+  // of the present applied offset and state id.
+  Result<TableCopies> CopyTables(Context& ctx);
 
   // META-8.
   [[nodiscard]] int64_t state_id() const { return state_id_; }
@@ -89,6 +94,7 @@ class MetadataLog final : public Proposer {
   store::MessageStore& store_;
   std::vector<StateMachine*> tables_;
   int64_t state_id_ = 0;
+  int64_t applied_bytes_ = 0;
   std::optional<CommitLogOffset> master_since_;
 
   std::map<uint64_t, Proposal> proposals_;  // in the order of the log

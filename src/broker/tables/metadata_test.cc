@@ -187,18 +187,17 @@ SIM_TEST(Metadata, AnEarlierReleaseDoesNotEndALockThatWasTakenAgain) {
 
 // META-11. On a full disk the file goes on naming a stop of long ago.
 SIM_TEST(Metadata, ALockThatIsYoungerThanItsFileDoesNotLapse) {
-  constexpr std::string_view kLocksFile = "store/config/queueLocks.json";
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   ASSERT_TRUE(GetsLock(client, broker, "one"));
   ASSERT_TRUE(broker.StopAndWait(ctx));
-  const std::string of_the_stop = broker.disk().ReadFile(kLocksFile).value();
+  const std::string of_the_stop = SavedTable(broker, "queueLocks");
   ctx.SleepFor(seconds(61)).value();
   ASSERT_TRUE(broker.StartAndWait(ctx));
   ASSERT_TRUE(GetsLock(client, broker, "two"));
   broker.Kill();
-  broker.disk().WriteFile(kLocksFile, of_the_stop);
+  EditSavedTable(broker, "queueLocks", of_the_stop);
   client.Disconnect(broker);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   EXPECT_FALSE(GetsLock(client, broker, "three"));
@@ -238,10 +237,10 @@ SIM_TEST_OPTIONS(Metadata, ARottenRecordIsNamedAndTheNextOneIsApplied, 1, WithWa
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
-  const std::string without = broker.disk().ReadFile(kTopicsFile).value();
+  const std::string without = SavedTable(broker, "topics");
   for (const char* topic : {"rotten", "whole"}) client.Ask(broker, CreateTopicRequest(topic));
   ASSERT_TRUE(broker.StopAndWait(ctx));
-  broker.disk().WriteFile(kTopicsFile, without);
+  EditSavedTable(broker, "topics", without);
   std::string log = broker.disk().ReadFile(kLogFile).value();
   log[log.find("rotten")] = 'R';
   broker.disk().WriteFile(kLogFile, log);
@@ -265,6 +264,49 @@ SIM_TEST(Metadata, AFileThatWasWrittenByHandIsTakenAsItIs) {
   ASSERT_TRUE(broker.StartAndWait(ctx));
   EXPECT_EQ(QueueCountOf(client, broker, "T"), -1);
   EXPECT_EQ(QueueCountOf(client, broker, "U"), 3);
+}
+
+// META-6, META-18. The other broker's applied offset means nothing in this log.
+SIM_TEST_OPTIONS(Metadata, TheTopicsFileOfAnotherBrokerCountsAsAnEdit, 1, WithWarnings()) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  client.Ask(broker, CreateTopicRequest("own"));
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  broker.disk().WriteFile(kTopicsFile,
+                          R"({"appliedOffset":999999,"topicConfigTable":{"other":{}}})");
+  TheWarnings().lines.clear();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_THAT(TheWarnings().lines, testing::Contains(testing::HasSubstr("has removed own.")));
+  EXPECT_GT(QueueCountOf(client, broker, "other"), 0);
+}
+
+// META-5. The log has no record of a topic that came from a file.
+SIM_TEST(Metadata, ApachesFilesAreWrittenAgainFromTheSnapshot) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  broker.disk().WriteFile(kTopicsFile, R"({"topicConfigTable":{"T":{"readQueueNums":3}}})");
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  for (const char* ending : {"", ".twin", ".bak", ".twin.bak"}) {
+    broker.disk().RemoveFile(std::string(kTopicsFile) + ending).value();
+  }
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_EQ(QueueCountOf(client, broker, "T"), 3);
+  EXPECT_THAT(broker.disk().ReadFile(kTopicsFile).value(), testing::HasSubstr(R"("T")"));
+}
+
+// CONFIG-FILE-2: users, leases and deletions would be missing, and nobody would notice.
+SIM_TEST(Metadata, ABrokerDoesNotStartWithoutAGoodCopyOfItsSnapshot) {
+  TestBroker broker(sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  for (const char* ending : {"", ".twin", ".bak", ".twin.bak"}) {
+    broker.disk().WriteFile(std::string(kTablesFile) + ending, "{");
+  }
+  ASSERT_FALSE(broker.StartAndWait(ctx));
+  EXPECT_THAT(broker.error().value_or(Error(ErrorCode::kNotFound, "")).message(),
+              testing::HasSubstr(kTablesFile));
 }
 
 // BROKER-50.

@@ -212,14 +212,15 @@ void OwedMessages::Remove(const OwedOffsets& done) {
   RMQ_ASSERT(rows_.empty() == (size_ == 0));
 }
 
-OwedChange OwedMessages::CopyState() const {
+Result<OwedChange> OwedMessages::CopyState(Context& ctx) const {
   RMQ_SIM_ASSERT(std::transform_reduce(rows_.begin(), rows_.end(), int64_t{0}, std::plus(),
                                        [](const auto& row) { return std::ssize(row.second); }) ==
                  size_);
   OwedChange state;
-  for (const auto& [queue, offsets] : rows_) {
+  RMQ_TRY(ForEachInSteps(ctx, rows_, [&](const GroupQueue& queue, const auto& offsets) {
     state.add.push_back({.queue = queue, .offsets = {offsets.begin(), offsets.end()}});
-  }
+    ctx.Spend(std::ssize(offsets));
+  }));
   return state;
 }
 

@@ -1,5 +1,5 @@
 // OwedMessages has the messages that a pulling member has passed though another member of its
-// consumer group selects them; owedMessages.json. The group's offset is held back at the first one:
+// consumer group selects them. The group's offset is held back at the first one:
 //
 //   consumed ... │ owed, or consumed ... │ not committed ... │
 //        the group's offset       the furthest commit
@@ -115,7 +115,7 @@ class OwedMessages final : public Table<OwedChange, OwedChange> {
 
   // Both outlive it.
   OwedMessages(ConsumerOffsets& offsets, const runtime::Clock& clock)
-      : Table("owedMessages", Policy::kSnapshot), offsets_(offsets), clock_(clock) {}
+      : Table("owedMessages"), offsets_(offsets), clock_(clock) {}
 
   // True while no consumer group has anything here.
   [[nodiscard]] bool is_unused() const { return rows_.empty() && progresses_.empty(); }
@@ -164,7 +164,7 @@ class OwedMessages final : public Table<OwedChange, OwedChange> {
 
  private:
   void ApplyChange(OwedChange change, const RecordInfo& record) override;
-  [[nodiscard]] OwedChange CopyState() const override;
+  Result<OwedChange> CopyState(Context& ctx) const override;
   void ReplaceState(OwedChange state) override;
   void Add(const OwedOffsets& owed);
   void Remove(const OwedOffsets& done);

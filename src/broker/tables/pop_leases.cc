@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/assert.h"
@@ -76,11 +77,7 @@ bool HaveSameLeases(const PopLeases::All& one, const PopLeases::All& other) {
 }  // namespace
 
 PopLeases::PopLeases(MetadataLog& log, ConsumerOffsets& offsets, const runtime::Clock& clock)
-    : Table("popLeases", Policy::kSnapshot),
-      log_(log),
-      offsets_(offsets),
-      clock_(clock),
-      clock_set_at_(clock.Now()) {}
+    : Table("popLeases"), log_(log), offsets_(offsets), clock_(clock), clock_set_at_(clock.Now()) {}
 
 int64_t PopLeases::now() const {
   return clock_set_to_ + (clock_.Now() - clock_set_at_) / milliseconds(1);
@@ -214,7 +211,7 @@ void PopLeases::Forget(States& states, const LeasesToForget& which) {
   for (const auto& [key, id] : matches) Drop(states, key, id);
 }
 
-LeasesState PopLeases::CopyState() const {
+Result<LeasesState> PopLeases::CopyState(Context& ctx) const {
   RMQ_SIM_ASSERT(ArePendingCountsRight(live_.all, live_.pending_count));
   RMQ_SIM_ASSERT(!committed_.has_value() ||
                  ArePendingCountsRight(committed_->all, committed_->pending_count));
@@ -223,18 +220,28 @@ LeasesState PopLeases::CopyState() const {
   RMQ_SIM_ASSERT(!committed_.has_value() || !backlog_.empty() ||
                  HaveSameLeases(committed_->all, live_.all));
   LeasesState state{.clock = now(), .last_pop_time = last_pop_time_};
-  // META-15.
-  for (const auto& [key, queues] : committed_.has_value() ? committed_->all : live_.all) {
-    for (const auto& [id, queue] : queues.by_id) {
-      LeaseWriter writer;
-      for (const Lease& lease : queue.pending()) writer.Add(lease);
-      state.queues.push_back({.key = key,
-                              .queue_id = id,
-                              .begun = queue.begun(),
-                              .next = queue.next(),
-                              .leases = writer.Finish()});
+  // META-15. A change of role replaces the states, so they are looked up for each key.
+  std::vector<std::vector<Lease>> pending;
+  for (std::string after;;) {
+    const All& all = committed_.has_value() ? committed_->all : live_.all;
+    const auto next = all.upper_bound(after);
+    if (next == all.end()) break;
+    after = next->first;
+    for (const auto& [id, queue] : next->second.by_id) {
+      state.queues.push_back(
+          {.key = after, .queue_id = id, .begun = queue.begun(), .next = queue.next()});
+      pending.emplace_back(std::from_range, queue.pending());
     }
+    RMQ_TRY(ctx.Pace(std::ssize(next->second.by_id) + next->second.pending_count));
   }
+  if (pending.empty()) return state;
+  ctx.executor().Offload(ctx, [&] {
+    for (auto&& [queue, leases] : std::views::zip(state.queues, pending)) {
+      LeaseWriter writer;
+      for (const Lease& lease : std::exchange(leases, {})) writer.Add(lease);
+      queue.leases = writer.Finish();
+    }
+  });
   return state;
 }
 

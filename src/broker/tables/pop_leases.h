@@ -1,4 +1,4 @@
-// PopLeases is the state of POP for all groups and queues; popLeases.json.
+// PopLeases is the state of POP for all groups and queues.
 //
 // The state of a queue begins and is forgotten by ordinary records, one at a time (LockChanges).
 // In between the master applies each QueueChange at once, and writes it into the log afterwards:
@@ -176,7 +176,7 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
 
   bool ApplyOwn(std::string_view change) override;
   void ApplyChange(LeasesChange change, const RecordInfo& record) override;
-  [[nodiscard]] LeasesState CopyState() const override;
+  Result<LeasesState> CopyState(Context& ctx) const override;
   void ReplaceState(LeasesState state) override;
 
   void SetClock(int64_t now);

@@ -81,20 +81,22 @@ Proposer::Outcome QueueLocks::BeginRelease(const LocksChange& change) {
   });
 }
 
-void QueueLocks::ReleaseLapsed() {
-  std::map<std::pair<std::string, std::string>, std::set<MessageQueue>> lapsed;
-  for (const auto& [group, holders] : locks_) {
+Result<void> QueueLocks::ReleaseLapsed(Context& ctx) {
+  return ForEachInSteps(ctx, locks_, [&](const std::string& group, const Holders& holders) {
+    std::map<std::string, std::set<MessageQueue>> lapsed;  // by client id
     for (const auto& [queue, holder] : holders) {
-      if (!IsHeld(holder)) lapsed[{group, holder.client_id}].insert(queue);
+      if (!IsHeld(holder)) lapsed[holder.client_id].insert(queue);
     }
-  }
-  for (auto& [holder, queues] : lapsed) {
-    const LocksChange change{.group = holder.first,
-                             .client_id = holder.second,
-                             .release = std::move(queues),
-                             .seen_until = applied_offset().value};
-    proposer_.Propose({Encode(change)}, Flush::kAsMessages, nullptr);
-  }
+    ctx.Spend(std::ssize(holders));
+    for (auto& [client_id, queues] : lapsed) {
+      if (!proposer_.CheckRoom().has_value()) return;
+      const LocksChange change{.group = group,
+                               .client_id = client_id,
+                               .release = std::move(queues),
+                               .seen_until = applied_offset().value};
+      proposer_.Propose({Encode(change)}, Flush::kAsMessages, nullptr);
+    }
+  });
 }
 
 void QueueLocks::ApplyChange(LocksChange change, const RecordInfo& record) {
@@ -178,14 +180,15 @@ void QueueLocks::ResumeGracePeriods(const GracePeriods& periods) {
 }
 
 // A client that is alive renews before half of the lifetime is over.
-void QueueLocks::ListGracePeriods(GracePeriods::List& list) const {
-  for (const auto& [group, holders] : locks_) {
+Result<void> QueueLocks::ListGracePeriods(Context& ctx, GracePeriods::List& list) const {
+  return ForEachInSteps(ctx, locks_, [&](const std::string& group, const Holders& holders) {
+    ctx.Spend(std::ssize(holders));
     for (const auto& [queue, holder] : holders) {
       const nanoseconds left = holder.until - clock_.Now();
       if (holder.until == Tick{} || (!holder.is_inherited && left > kLockLifetime / 2)) continue;
-      list[GraceName(group, queue, holder)] = {.left = left};
+      list.Add(GraceName(group, queue, holder), {.left = left});
     }
-  }
+  });
 }
 
 GracePeriods::Removals QueueLocks::RemoveGracePeriods(GracePeriods& periods, std::string_view group,
@@ -199,17 +202,18 @@ GracePeriods::Removals QueueLocks::RemoveGracePeriods(GracePeriods& periods, std
   return periods.Remove(names);
 }
 
-LocksState QueueLocks::CopyState() const {
+Result<LocksState> QueueLocks::CopyState(Context& ctx) const {
   LocksState state{.stopped_at_ms = stopped_at_ms_};
-  for (const auto& [group, holders] : locks_) {
+  RMQ_TRY(ForEachInSteps(ctx, locks_, [&](const std::string& group, const Holders& holders) {
     RMQ_ASSERT(!holders.empty());
+    ctx.Spend(std::ssize(holders));
     for (const auto& [queue, holder] : holders) {
       state.locks.push_back({.group = group,
                              .client_id = holder.client_id,
                              .queue = queue,
                              .granted_at = holder.granted_at});
     }
-  }
+  }));
   return state;
 }
 

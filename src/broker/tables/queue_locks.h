@@ -69,7 +69,7 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
 
   // Both outlive it.
   QueueLocks(Proposer& proposer, const runtime::Clock& clock)
-      : Table("queueLocks", Policy::kDerived), proposer_(proposer), clock_(clock) {}
+      : Table("queueLocks"), proposer_(proposer), clock_(clock) {}
 
   // Renews those of `queues` that the client holds, and returns them.
   std::set<MessageQueue> Renew(std::string_view group, std::string_view client_id,
@@ -82,13 +82,13 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
                                      const std::set<MessageQueue>& queues);
   // Proposes a change of Release. Until it has an outcome, the client can't renew those locks.
   Proposer::Outcome BeginRelease(const LocksChange& change);
-  void ReleaseLapsed();
+  Result<void> ReleaseLapsed(Context& ctx);
   // A broker without replicas stops: a start after the lifetime of a lock finds all of them lapsed.
   void NoteStop();
 
   // At a new master, before its first request.
   void ResumeGracePeriods(const GracePeriods& periods);
-  void ListGracePeriods(GracePeriods::List& list) const;
+  Result<void> ListGracePeriods(Context& ctx, GracePeriods::List& list) const;
   // META-31: call it after Renew, with the queues that it has returned.
   GracePeriods::Removals RemoveGracePeriods(GracePeriods& periods, std::string_view group,
                                             const std::set<MessageQueue>& renewed);
@@ -111,7 +111,7 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
   using Holders = std::map<MessageQueue, Holder>;
 
   void ApplyChange(LocksChange change, const RecordInfo& record) override;
-  [[nodiscard]] LocksState CopyState() const override;
+  Result<LocksState> CopyState(Context& ctx) const override;
   void ReplaceState(LocksState state) override;
   Holder* Find(std::string_view group, const MessageQueue& queue);
   [[nodiscard]] bool IsHeld(const Holder& holder) const;
@@ -120,7 +120,7 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
 
   Proposer& proposer_;
   const runtime::Clock& clock_;
-  std::map<std::string, Holders, std::less<>> locks_;     // by group
+  Rows<std::string, Holders> locks_;                      // by group
   std::map<std::string, Tick, std::less<>> unlocked_at_;  // by group: when its last lock ended
   // The group, client id and queue of each release that is proposed and not yet applied.
   std::multiset<std::tuple<std::string, std::string, MessageQueue>, std::less<>> releasing_;

@@ -183,10 +183,13 @@ void Recoveries::KeepBounds() {
   }
 }
 
-RecoveriesState Recoveries::CopyState() const {
+Result<RecoveriesState> Recoveries::CopyState(Context& ctx) const {
   RecoveriesState state;
   state.entries.reserve(entries_.size());
-  for (const auto& [id, entry] : entries_) state.entries.push_back(entry);
+  RMQ_TRY(ForEachInSteps(ctx, entries_, [&](const std::string&, const RecoveryEntry& entry) {
+    state.entries.push_back(entry);
+    ctx.Spend(std::ssize(entry.offsets));
+  }));
   return state;
 }
 

@@ -1,5 +1,5 @@
-// Recoveries lists what an operator can get back, and how far each recovery has come;
-// recoveries.json. Its entries are deleted and purged topics, replaced consumer offsets, and the
+// Recoveries lists what an operator can get back, and how far each recovery has come.
+// Its entries are deleted and purged topics, replaced consumer offsets, and the
 // saved records that an operator has recovered or discarded. The messages stay where they are.
 // One executor. Rules: spec/wire/recovery.md.
 #pragma once
@@ -136,7 +136,7 @@ class Recoveries final : public Table<RecoveriesChange, RecoveriesState> {
   static constexpr size_t kMostNotes = 100;  // of one entry
 
   // `log` outlives it.
-  explicit Recoveries(MetadataLog& log) : Table("recoveries", Policy::kSnapshot), log_(log) {}
+  explicit Recoveries(MetadataLog& log) : Table("recoveries"), log_(log) {}
 
   [[nodiscard]] const All& all() const { return entries_; }
   // Null: there is none. The result is valid until the caller suspends.
@@ -160,7 +160,7 @@ class Recoveries final : public Table<RecoveriesChange, RecoveriesState> {
 
  private:
   void ApplyChange(RecoveriesChange change, const RecordInfo& record) override;
-  [[nodiscard]] RecoveriesState CopyState() const override;
+  Result<RecoveriesState> CopyState(Context& ctx) const override;
   void ReplaceState(RecoveriesState state) override;
   void Add(RecoveryEntry entry, const RecordInfo& record);
   void KeepBounds();

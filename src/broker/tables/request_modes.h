@@ -24,7 +24,7 @@ struct RequestModeTable {
 
 class RequestModes final : public Table<RequestMode, RequestModeTable> {
  public:
-  RequestModes() : Table("messageRequestMode", Policy::kSnapshot) {}
+  RequestModes() : Table("messageRequestMode") {}
 
   [[nodiscard]] const RequestModeTable& all() const { return table_; }
   // Null: no operator has chosen one.
@@ -40,7 +40,11 @@ class RequestModes final : public Table<RequestMode, RequestModeTable> {
     table_.modes[mode.topic][mode.consumer_group] = mode;
     MarkChanged();
   }
-  [[nodiscard]] RequestModeTable CopyState() const override { return table_; }
+  Result<RequestModeTable> CopyState(Context& ctx) const override {
+    RequestModeTable table;
+    RMQ_TRY(CopyInSteps(ctx, table_.modes, table.modes));
+    return table;
+  }
   void ReplaceState(RequestModeTable table) override { table_ = std::move(table); }
   [[nodiscard]] std::string_view rows_property() const override { return "messageRequestModeMap"; }
 

@@ -11,14 +11,12 @@
 namespace rmq::broker {
 
 // A send to `%RETRY%g_t` may have made a group g_t that has never consumed, and so has no retries.
-// If g_t exists and has no members, this walks the offsets of all groups.
 // REQUIRES: wire::IsRetryTopic(retry_topic).
 inline bool IsOfAConsumingGroup(Metadata& metadata, std::string_view retry_topic) {
   const std::string_view group = retry_topic.substr(wire::kRetryTopicPrefix.size());
   if (metadata.groups().FindAdmitted(group) == nullptr) return false;
   return metadata.clients().FindSubscribers(group) != nullptr ||
-         std::ranges::any_of(metadata.offsets().all(),
-                             [&](const auto& entry) { return GroupOfKey(entry.first) == group; });
+         metadata.offsets().HasOffsets(group);
 }
 
 }  // namespace rmq::broker

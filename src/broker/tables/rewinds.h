@@ -79,7 +79,7 @@ class Rewinds final : public Table<RewindsChange, RewindsState> {
     virtual void DeletionsChanged() = 0;
   };
 
-  Rewinds() : Table("rewinds", Policy::kDerived) {}
+  Rewinds() : Table("rewinds") {}
 
   [[nodiscard]] const RewindsState& state() const { return state_; }
   // `listener` outlives the last change.
@@ -92,7 +92,7 @@ class Rewinds final : public Table<RewindsChange, RewindsState> {
 
  private:
   void ApplyChange(RewindsChange change, const RecordInfo& record) override;
-  [[nodiscard]] RewindsState CopyState() const override { return state_; }
+  Result<RewindsState> CopyState(Context& /*ctx*/) const override { return state_; }
   void ReplaceState(RewindsState state) override;
   // True if the loss is complete.
   bool AddPart(LossPart part);

@@ -15,7 +15,6 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-constexpr std::string_view kRewindsFile = "/store/config/rewinds.json";
 constexpr std::string_view kFileOfOldEnds = "/store/config/recoveredEnds.json";
 
 void ApplyPart(Rewinds& table, const LossPart& part) {
@@ -49,7 +48,7 @@ TEST(Rewinds, TheEndsOf80000QueuesFitIntoRecordsAndCountWithTheLast) {
 }
 
 // BROKER-130.
-TEST(Rewinds, ALossWithAMissingRecordCountsOnlyWhenItComesAgain) {
+SIM_TEST(Rewinds, ALossWithAMissingRecordCountsOnlyWhenItComesAgain) {
   const QueueEnds ends = {{"A", {{0, 1}}}, {"B", {{0, 2}}}, {"C", {{0, 3}}}};
   const std::vector<LossPart> parts = SplitLoss(ends, CommitLogOffset{700}, /*max_size=*/1);
   ASSERT_EQ(parts.size(), 3U);
@@ -60,7 +59,7 @@ TEST(Rewinds, ALossWithAMissingRecordCountsOnlyWhenItComesAgain) {
 
   ApplyPart(table, parts[0]);
   Rewinds replica;
-  replica.Restore(table.TakeSnapshot()({}), {}).value();
+  replica.Restore(ctx, JsonOf(ctx, table), {}).value();
   ApplyPart(replica, parts[1]);
   ApplyPart(replica, parts[2]);
   EXPECT_EQ(replica.state().ends, ends);
@@ -91,15 +90,15 @@ SIM_TEST(Rewinds, ALossIsInTheLogUntilItsWindowHasPassed) {
   client.Disconnect(broker);
   const std::string primary = broker.disk().ReadFile("/store/config/primary").value();
   EXPECT_EQ(store::DecodePrimaryFile(primary).value().integrity.unrecorded_loss(), std::nullopt);
-  EXPECT_FALSE(broker.disk().HasFile(kRewindsFile));
+  EXPECT_THAT(SavedTable(broker, "rewinds"), Not(HasSubstr(R"("T")")));
   EXPECT_FALSE(broker.disk().HasFile(kFileOfOldEnds));
 
   ASSERT_TRUE(broker.StartAndWait(ctx));
   EXPECT_EQ(RewoundTo(client, broker, 7), 3);
-  EXPECT_THAT(broker.disk().ReadFile(kRewindsFile).value(), HasSubstr(R"("T")"));
+  EXPECT_THAT(SavedTable(broker, "rewinds"), HasSubstr(R"("T")"));
   ctx.SleepFor(minutes(11)).value();
   ASSERT_TRUE(broker.StopAndWait(ctx));
-  EXPECT_THAT(broker.disk().ReadFile(kRewindsFile).value(), Not(HasSubstr(R"("T")")));
+  EXPECT_THAT(SavedTable(broker, "rewinds"), Not(HasSubstr(R"("T")")));
 }
 
 // BROKER-130. The log's files are so small that the ends need several records.
@@ -117,7 +116,7 @@ SIM_TEST(Rewinds, ALossOfManyQueuesOutlastsARestart) {
   for (const int i : {0, 99}) ASSERT_EQ(Send(client, broker, {.topic = topic(i)}), 1);
   ASSERT_TRUE(broker.StopAndWait(ctx));
   client.Disconnect(broker);
-  EXPECT_THAT(broker.disk().ReadFile(kRewindsFile).value(), HasSubstr(topic(99)));
+  EXPECT_THAT(SavedTable(broker, "rewinds"), HasSubstr(topic(99)));
   ASSERT_TRUE(broker.StartAndWait(ctx));
   for (const int i : {0, 99}) EXPECT_EQ(RewoundTo(client, broker, 2, topic(i)), 1);
 }
@@ -161,7 +160,7 @@ SIM_TEST(Rewinds, StayWhenASnapshotLacksATable) {
   slave.Load(ctx).value();
   for (StateMachine* table : master.log().tables()) table->Rebase(CommitLogOffset{500});
   master.rewinds().Adopt(QueueEnds{{"T", {{0, 2}}}}, {{"U", 10}});
-  const std::string snapshot(master.TakeSnapshot(ctx).text());
+  const std::string snapshot(master.TakeSnapshot(ctx).value().text());
 
   slave.InstallSnapshot(ctx, snapshot + "ofALaterRelease {}\n").value();
   EXPECT_EQ(slave.rewinds().state().ends, master.rewinds().state().ends);

@@ -1,5 +1,5 @@
-// SharedSettingsTable has the last update that a master has taken for each shared setting;
-// sharedSettings.json. One executor. Rules: spec/ha/shared-settings.md.
+// SharedSettingsTable has the last update that a master has taken for each shared setting.
+// One executor. Rules: spec/ha/shared-settings.md.
 #pragma once
 
 #include <algorithm>
@@ -48,7 +48,7 @@ struct SharedSettingsState {
 
 class SharedSettingsTable final : public Table<SharedSettingsChange, SharedSettingsState> {
  public:
-  SharedSettingsTable() : Table("sharedSettings", Policy::kDerived) {}
+  SharedSettingsTable() : Table("sharedSettings") {}
 
   [[nodiscard]] const std::map<std::string, SharedSetting>& all() const { return state_.settings; }
   [[nodiscard]] int64_t latest_stamp() const { return state_.latest_stamp; }
@@ -67,7 +67,7 @@ class SharedSettingsTable final : public Table<SharedSettingsChange, SharedSetti
     MarkChanged();
     changed_.NotifyAll();
   }
-  [[nodiscard]] SharedSettingsState CopyState() const override { return state_; }
+  Result<SharedSettingsState> CopyState(Context& /*ctx*/) const override { return state_; }
   void ReplaceState(SharedSettingsState state) override {
     state_ = std::move(state);
     changed_.NotifyAll();

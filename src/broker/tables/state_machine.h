@@ -1,6 +1,6 @@
 // A StateMachine is a table of the broker that follows the log: it changes by committed records of
-// kMetadataTopic, in their order, at every member of a group. Its file in config/ is a snapshot
-// that names the applied offset. Rules: spec/store/metadata.md.
+// kMetadataTopic, in their order, at every member of a group. TableFiles keeps its snapshot, which
+// names the applied offset. Rules: spec/store/metadata.md.
 //
 // A new table derives from Table<Change, State> and is added to the MetadataLog. One executor.
 #pragma once
@@ -15,12 +15,13 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/rows.h"
 #include "base/time.h"
 #include "base/unique_function.h"
 #include "runtime/channel.h"
 #include "runtime/file_system.h"
 #include "runtime/log.h"
-#include "store/files/state_file.h"
+#include "runtime/steps.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
 
@@ -64,13 +65,16 @@ class StateMachine {
  public:
   // A copy of the table that becomes JSON on any thread.
   using Snapshot = std::function<std::string(wire::JsonStyle)>;
-  using Policy = store::StateFile::Policy;
-  // Where a start has found the table.
-  enum class Origin : uint8_t { kNoFile, kFileWithoutOffset, kFile, kBackup };
+  // JSON of the table that has been read, and waits for Install.
+  struct Parsed {
+    std::optional<int64_t> applied_offset;
+    std::function<void()> replace_rows;
+  };
+  // Where a start has found the table. Only Apache's broker and editors leave out the offset.
+  enum class Origin : uint8_t { kNoFile, kFileWithoutOffset, kFile };
 
-  // `name` stands in records, and is that of the file without ".json".
-  StateMachine(std::string_view name, Policy policy)
-      : name_(name), file_name_(std::string(name) + ".json"), policy_(policy) {}
+  // `name` stands in records and snapshots.
+  explicit StateMachine(std::string_view name) : name_(name) {}
   StateMachine(const StateMachine&) = delete;
   StateMachine& operator=(const StateMachine&) = delete;
   virtual ~StateMachine() = default;
@@ -78,9 +82,12 @@ class StateMachine {
   [[nodiscard]] std::string_view name() const { return name_; }
   // The table has all records in front of this, and no other.
   [[nodiscard]] CommitLogOffset applied_offset() const { return applied_offset_; }
-  // The applied offset in the file.
-  [[nodiscard]] CommitLogOffset saved_offset() const { return saved_offset_; }
+  // It is greater after each change of the table.
+  [[nodiscard]] int64_t change_count() const { return change_count_; }
   [[nodiscard]] Origin origin() const { return origin_; }
+  // CONFIG-FILE-2: if Apache's broker keeps this table too, in the file `name`.json, the property
+  // that holds its rows. Otherwise empty.
+  [[nodiscard]] virtual std::string_view rows_property() const { return {}; }
 
   // Fails, and changes nothing, if `change` can't be read.
   virtual Result<void> Apply(std::string_view change, const RecordInfo& record) = 0;
@@ -92,49 +99,42 @@ class StateMachine {
   // The table as it is counts as the result of the log up to `end`.
   void Rebase(CommitLogOffset end);
 
-  [[nodiscard]] virtual Snapshot TakeSnapshot() const = 0;
-  // Replaces the table. Without an applied offset in `json` it counts as that of `log_end`.
-  Result<void> Restore(std::string_view json, CommitLogOffset log_end);
+  // Copies the table in steps. REQUIRES: no record is applied meanwhile (MetadataLog::CopyTables).
+  virtual Result<Snapshot> TakeSnapshot(Context& ctx) const = 0;
+  // Leaves the table as it is, so it may run on any thread.
+  virtual Result<Parsed> Parse(std::string_view json) = 0;
+  // Replaces the table. Without an applied offset `parsed` counts as that of `log_end`.
+  void Install(const Parsed& parsed, CommitLogOffset log_end);
+  // Parse and Install.
+  Result<void> Restore(Context& ctx, std::string_view json, CommitLogOffset log_end);
 
-  // Reads the file. One without an applied offset counts as that of `log_end`.
-  virtual Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                            CommitLogOffset log_end);
-  // META-18: Load is to put back the rows that an edit of the file has removed.
+  // --- for TableFiles, at a start ---
+  void set_origin(Origin origin) { origin_ = origin; }
+  // META-18: UndoRemovals is to put the rows back.
   void KeepRemovedRows() { keeps_removed_rows_ = true; }
-  // Writes the file if the table has changed. One call at a time.
-  virtual Result<void> Save(Context& ctx, runtime::Directory& config);
+  [[nodiscard]] bool keeps_removed_rows() const { return keeps_removed_rows_; }
+  // The table is that of an edited file, which was `former`. Returns the names of the rows that
+  // the edit has removed.
+  virtual std::vector<std::string> UndoRemovals(std::string_view former) = 0;
+  // Called when all files are read.
+  virtual Result<void> FinishLoading(Context& /*ctx*/, runtime::Log& /*log*/,
+                                     runtime::Directory& /*config*/) {
+    return {};
+  }
 
   // Called when all of the log is applied, before the broker serves as the master of `term`.
   virtual void BecomeMaster(int64_t /*term*/) {}
   virtual void BecomeReplica() {}
 
  protected:
-  // Returns the applied offset that `json` names.
-  virtual Result<std::optional<int64_t>> Parse(std::string_view json) = 0;
   void MarkChanged() { ++change_count_; }
 
-  // A file that differs from what this broker has written, and that Parse has taken.
-  struct Edit {
-    std::optional<int64_t> applied_offset;
-    bool puts_rows_back = false;
-  };
-  // The names of the rows that `former`, the contents before the edit, has and the table lacks.
-  virtual std::vector<std::string> FindRemovedRows(std::string_view former, const Edit& edit) = 0;
-
  private:
-  bool ReportRemovedRows(runtime::Log& log, const std::string& directory, std::string_view former,
-                         std::optional<int64_t> applied);
-  [[nodiscard]] store::StateFile file() const { return {file_name_, policy_}; }
-
   const std::string_view name_;
-  const std::string file_name_;
-  const Policy policy_;
   Origin origin_ = Origin::kNoFile;
   CommitLogOffset applied_offset_;
-  CommitLogOffset saved_offset_;
   bool keeps_removed_rows_ = false;
   int64_t change_count_ = 0;
-  int64_t saved_change_count_ = 0;
 };
 
 // A StateMachine whose changes and state are beans (wire/json_bean.h).
@@ -152,9 +152,21 @@ class Table : public StateMachine {
     ApplyChange(std::move(parsed), record);
     return {};
   }
-  [[nodiscard]] Snapshot TakeSnapshot() const final {
-    return [file = File{.applied_offset = applied_offset().value, .state = CopyState()}](
+  Result<Snapshot> TakeSnapshot(Context& ctx) const final {
+    RMQ_TRY(State state, CopyState(ctx));
+    return [file = File{.applied_offset = applied_offset().value, .state = std::move(state)}](
                wire::JsonStyle style) { return wire::ToJson(file, style); };
+  }
+  Result<Parsed> Parse(std::string_view json) final {
+    RMQ_TRY(File file, wire::FromJsonFile<File>(json, rows_property()));
+    return Parsed{.applied_offset = file.applied_offset,
+                  .replace_rows = [this, state = std::move(file.state)]() mutable {
+                    ReplaceState(std::move(state));
+                  }};
+  }
+  std::vector<std::string> UndoRemovals(std::string_view former) final {
+    const Result<File> file = wire::FromJsonFile<File>(former, rows_property());
+    return file.has_value() ? RowsOnlyIn(file->state) : std::vector<std::string>();
   }
 
  protected:
@@ -162,14 +174,11 @@ class Table : public StateMachine {
   virtual bool ApplyOwn(std::string_view /*change*/) { return false; }
   // The result must depend on nothing but the table and the change. Calls MarkChanged.
   virtual void ApplyChange(Change change, const RecordInfo& record) = 0;
-  [[nodiscard]] virtual State CopyState() const = 0;
+  // A table that users can grow copies its rows with ForEachInSteps.
+  virtual Result<State> CopyState(Context& ctx) const = 0;
   virtual void ReplaceState(State state) = 0;
-  // CONFIG-FILE-2: the property of the file that holds the rows, if operators edit that file.
-  [[nodiscard]] virtual std::string_view rows_property() const { return {}; }
-  // As FindRemovedRows, for the tables whose removed rows are reported.
-  virtual std::vector<std::string> RowsOnlyIn(const State& /*former*/, const Edit& /*edit*/) {
-    return {};
-  }
+  // As UndoRemovals, for the tables whose removed rows are reported.
+  virtual std::vector<std::string> RowsOnlyIn(const State& /*former*/) { return {}; }
 
  private:
   struct File {
@@ -182,20 +191,14 @@ class Table : public StateMachine {
       state.Fields(v);
     }
   };
-
-  Result<std::optional<int64_t>> Parse(std::string_view json) final {
-    RMQ_TRY(File file, wire::FromJsonFile<File>(json, rows_property()));
-    ReplaceState(std::move(file.state));
-    return file.applied_offset;
-  }
-
-  // A file with another applied offset is the work of a broker, and the log has the difference.
-  std::vector<std::string> FindRemovedRows(std::string_view former, const Edit& edit) final {
-    const Result<File> file = wire::FromJsonFile<File>(former, rows_property());
-    if (!file.has_value()) return {};
-    if (edit.applied_offset.has_value() && edit.applied_offset != file->applied_offset) return {};
-    return RowsOnlyIn(file->state, edit);
-  }
 };
+
+// The tables at one moment.
+struct TableCopy {
+  const StateMachine* table = nullptr;
+  int64_t change_count = 0;
+  StateMachine::Snapshot snapshot;
+};
+using TableCopies = std::vector<TableCopy>;
 
 }  // namespace rmq::broker

@@ -161,10 +161,11 @@ void StoredBytes::ApplyChange(StoredBytesChange change, const RecordInfo& /*reco
   MarkChanged();
 }
 
-StoredBytesState StoredBytes::CopyState() const {
-  return {.topics = LedgerOf(ByteOwner::kTopic).logged.ToTexts(),
-          .users = LedgerOf(ByteOwner::kUser).logged.ToTexts(),
-          .last_message = last_logged_.transform([](CommitLogOffset at) { return at.value; })};
+Result<StoredBytesState> StoredBytes::CopyState(Context& /*ctx*/) const {
+  return StoredBytesState{
+      .topics = LedgerOf(ByteOwner::kTopic).logged.ToTexts(),
+      .users = LedgerOf(ByteOwner::kUser).logged.ToTexts(),
+      .last_message = last_logged_.transform([](CommitLogOffset at) { return at.value; })};
 }
 
 void StoredBytes::ReplaceState(StoredBytesState state) {

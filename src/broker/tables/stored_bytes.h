@@ -1,4 +1,4 @@
-// StoredBytes counts the bytes of the log by topic and by user; storedBytes.json. A record of a
+// StoredBytes counts the bytes of the log by topic and by user. A record of a
 // message does not name its user, so the master counts what it stores, and adds its counts to the
 // table from time to time.
 //
@@ -79,11 +79,7 @@ class StoredBytes final : public Table<StoredBytesChange, StoredBytesState> {
   // All outlive it.
   StoredBytes(MetadataLog& log, const BrokerConfig& config, store::MessageStore& store,
               const runtime::Clock& clock)
-      : Table("storedBytes", Policy::kDerived),
-        log_(log),
-        config_(config),
-        store_(store),
-        clock_(clock) {}
+      : Table("storedBytes"), log_(log), config_(config), store_(store), clock_(clock) {}
 
   // A master's counts as of the last Settle, and a replica's as of the last record.
   [[nodiscard]] const ByteCounts& CountsOf(ByteOwner owner) const;
@@ -131,7 +127,7 @@ class StoredBytes final : public Table<StoredBytesChange, StoredBytesState> {
   };
 
   void ApplyChange(StoredBytesChange change, const RecordInfo& record) override;
-  [[nodiscard]] StoredBytesState CopyState() const override;
+  Result<StoredBytesState> CopyState(Context& ctx) const override;
   void ReplaceState(StoredBytesState state) override;
 
   Ledger& LedgerOf(ByteOwner owner) { return ledgers_[static_cast<size_t>(owner)]; }

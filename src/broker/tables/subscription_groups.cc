@@ -19,9 +19,8 @@ constexpr std::string_view kSystemGroups[] = {
 
 }  // namespace
 
-Result<void> SubscriptionGroups::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                                      CommitLogOffset log_end) {
-  RMQ_TRY(StateMachine::Load(ctx, log, config, log_end));
+Result<void> SubscriptionGroups::FinishLoading(Context& /*ctx*/, runtime::Log& /*log*/,
+                                               runtime::Directory& /*config*/) {
   if (origin() == Origin::kNoFile) data_version_ = data_version_.Next(clock_.WallNow());
   for (const std::string_view group : kSystemGroups) {
     groups_.try_emplace(std::string(group),
@@ -33,8 +32,10 @@ Result<void> SubscriptionGroups::Load(Context& ctx, runtime::Log& log, runtime::
 void SubscriptionGroups::ReplaceState(wire::SubscriptionGroupWrapper groups) {
   groups_ = {std::make_move_iterator(groups.subscription_group_table.begin()),
              std::make_move_iterator(groups.subscription_group_table.end())};
+  bound_.clear();
   for (auto& [name, config] : groups_) {
     if (config.group_name.empty()) config.group_name = name;  // written by hand
+    if (!config.attributes.empty()) NoteBinding(name);
   }
   forbidden_ = std::move(groups.forbidden_table);
   data_version_ = groups.data_version;
@@ -42,14 +43,18 @@ void SubscriptionGroups::ReplaceState(wire::SubscriptionGroupWrapper groups) {
 
 // Apache's broker writes a later data version, and no applied offset.
 std::vector<std::string> SubscriptionGroups::RowsOnlyIn(
-    const wire::SubscriptionGroupWrapper& former, const Edit& edit) {
-  if (!edit.applied_offset && data_version_.counter > former.data_version.counter) return {};
+    const wire::SubscriptionGroupWrapper& former) {
+  if (origin() == Origin::kFileWithoutOffset &&
+      data_version_.counter > former.data_version.counter) {
+    return {};
+  }
   std::vector<std::string> names;
   for (const auto& [name, group] : former.subscription_group_table) {
     if (groups_.contains(name) || IsSystem(name)) continue;
     names.push_back(name);
-    if (!edit.puts_rows_back) continue;
+    if (!keeps_removed_rows()) continue;
     groups_[name] = group;
+    NoteBinding(name);
     const auto forbidden = former.forbidden_table.find(name);
     if (forbidden != former.forbidden_table.end()) forbidden_.insert(*forbidden);
   }
@@ -65,6 +70,7 @@ void SubscriptionGroups::ApplyChange(GroupsChange change, const RecordInfo& /*re
   bool changed = false;
   for (const std::string& name : change.remove) {
     changed |= groups_.erase(name) > 0;
+    NoteBinding(name);
     forbidden_.erase(name);  // As Java: a new one of that name begins without.
     if (EndDeferral(name)) provisional_.erase(name);
   }
@@ -76,6 +82,7 @@ void SubscriptionGroups::ApplyChange(GroupsChange change, const RecordInfo& /*re
     const wire::SubscriptionGroupConfig* before = Find(group.group_name);
     changed |= before == nullptr || *before != group;
     groups_.insert_or_assign(group.group_name, group);
+    NoteBinding(group.group_name);
     if (EndDeferral(group.group_name)) provisional_.erase(group.group_name);
   }
   for (const std::string& name : change.disable) {
@@ -116,10 +123,20 @@ bool SubscriptionGroups::IsSystem(std::string_view group) {
          std::ranges::find(kOthers, group) != std::end(kOthers);
 }
 
-wire::SubscriptionGroupWrapper SubscriptionGroups::ToWire() const {
-  return {.data_version = data_version_,
-          .forbidden_table = forbidden_,
-          .subscription_group_table = {groups_.begin(), groups_.end()}};
+Result<wire::SubscriptionGroupWrapper> SubscriptionGroups::CopyState(Context& ctx) const {
+  wire::SubscriptionGroupWrapper state;
+  RMQ_TRY(CopyInSteps(ctx, groups_, state.subscription_group_table));
+  RMQ_TRY(CopyInSteps(ctx, forbidden_, state.forbidden_table));
+  state.data_version = data_version_;
+  return state;
+}
+
+void SubscriptionGroups::NoteBinding(const std::string& group) {
+  if (FindLite(group).has_value()) {
+    bound_.insert(group);
+  } else {
+    bound_.erase(group);
+  }
 }
 
 const wire::SubscriptionGroupConfig* SubscriptionGroups::Find(std::string_view group) const {

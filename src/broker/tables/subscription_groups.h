@@ -43,18 +43,14 @@ struct GroupsChange {
 
 class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGroupWrapper> {
  public:
-  using GroupTable = std::map<std::string, wire::SubscriptionGroupConfig, std::less<>>;
+  using GroupTable = Rows<std::string, wire::SubscriptionGroupConfig>;
 
   // All outlive it.
   SubscriptionGroups(Proposer& proposer, const BrokerConfig& config, const runtime::Clock& clock)
-      : Table("subscriptionGroup", Policy::kSnapshot),
-        proposer_(proposer),
-        config_(config),
-        clock_(clock) {}
+      : Table("subscriptionGroup"), proposer_(proposer), config_(config), clock_(clock) {}
 
   // Adds the groups of Apache's tools, too.
-  Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                    CommitLogOffset log_end) override;
+  Result<void> FinishLoading(Context& ctx, runtime::Log& log, runtime::Directory& config) override;
   void BecomeMaster(int64_t term) override;
 
   const wire::SubscriptionGroupConfig* Find(std::string_view group) const;
@@ -80,16 +76,21 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   static bool IsSystem(std::string_view group);
 
   const GroupTable& all() const { return groups_; }
-  wire::SubscriptionGroupWrapper ToWire() const;
+  // The names of those that are bound to a parent of lite topics.
+  const std::set<std::string>& bound() const { return bound_; }
+  // By group and topic, the bits of a permission that the group lacks.
+  const std::map<std::string, std::map<std::string, int32_t>>& forbidden() const {
+    return forbidden_;
+  }
   const wire::DataVersion& data_version() const { return data_version_; }
 
  private:
   void ApplyChange(GroupsChange change, const RecordInfo& record) override;
-  wire::SubscriptionGroupWrapper CopyState() const override { return ToWire(); }
+  Result<wire::SubscriptionGroupWrapper> CopyState(Context& ctx) const override;
   void ReplaceState(wire::SubscriptionGroupWrapper groups) override;
   [[nodiscard]] std::string_view rows_property() const override { return "subscriptionGroupTable"; }
-  std::vector<std::string> RowsOnlyIn(const wire::SubscriptionGroupWrapper& former,
-                                      const Edit& edit) override;
+  std::vector<std::string> RowsOnlyIn(const wire::SubscriptionGroupWrapper& former) override;
+  void NoteBinding(const std::string& group);
   void Changed();
   void ProposeDefaults(const std::string& group);
   void SetPermission(const ReadPermission& permission);
@@ -99,6 +100,7 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   const BrokerConfig& config_;
   const runtime::Clock& clock_;
   GroupTable groups_;
+  std::set<std::string> bound_;
   std::map<std::string, std::map<std::string, int32_t>> forbidden_;
   wire::DataVersion data_version_;
   GroupTable provisional_;  // admitted, and not in the log

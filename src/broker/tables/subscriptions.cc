@@ -58,32 +58,41 @@ void Subscriptions::Record(const std::string& group, bool has_new_version) {
   proposer_.Propose({Encode({.groups = {std::move(present)}})}, Flush::kAsMessages, nullptr);
 }
 
-void Subscriptions::RecordAll() {
-  std::set<std::string> names;
-  for (const auto& [name, group] : groups_) names.insert(name);
-  for (const auto& [name, group] : clients_.consumers()) names.insert(name);
-  for (const std::string& name : names) Record(name, /*has_new_version=*/false);
+Result<void> Subscriptions::RecordAll(Context& ctx) {
+  constexpr int64_t kRowsOfAGroup = 8;
+  const auto record = [&](const std::string& name, const auto& /*group*/) {
+    Record(name, /*has_new_version=*/false);
+    ctx.Spend(kRowsOfAGroup);
+  };
+  RMQ_TRY(ForEachInSteps(ctx, clients_.consumers(), record));
+  return ForEachInSteps(ctx, groups_,
+                        [&](const std::string& name, const wire::ConsumerData& group) {
+                          if (!clients_.consumers().contains(name)) record(name, group);
+                        });
 }
 
 void Subscriptions::RecordConnected() {
   for (const auto& [name, group] : clients_.consumers()) Record(name, /*has_new_version=*/true);
 }
 
-void Subscriptions::ListGracePeriods(const GracePeriods& periods, milliseconds timeout,
-                                     GracePeriods::List& list) const {
-  for (const auto& [group, inherited] : clients_.inherited()) {
-    if (clients_.FindSubscribers(group) != &inherited) continue;  // It has members here.
-    const std::string name = GraceNameOfSubscribers(group);
-    list[name] = {.left = periods.Left(name, timeout)};
-  }
+Result<void> Subscriptions::ListGracePeriods(Context& ctx, const GracePeriods& periods,
+                                             milliseconds timeout, GracePeriods::List& list) const {
+  return ForEachInSteps(ctx, clients_.inherited(),
+                        [&](const std::string& group, const auto& inherited) {
+                          if (clients_.FindSubscribers(group) != &inherited)
+                            return;  // It has members here.
+                          const std::string name = GraceNameOfSubscribers(group);
+                          list.Add(name, {.left = periods.Left(name, timeout)});
+                        });
 }
 
-void Subscriptions::ExpireInherited(const GracePeriods& periods, milliseconds timeout) {
-  std::vector<std::string> expired;
-  for (const auto& [group, inherited] : clients_.inherited()) {
-    if (periods.Left(GraceNameOfSubscribers(group), timeout).count() <= 0) expired.push_back(group);
-  }
-  for (const std::string& group : expired) clients_.ForgetInherited(group);
+Result<void> Subscriptions::ExpireInherited(Context& ctx, const GracePeriods& periods,
+                                            milliseconds timeout) {
+  return ForEachInSteps(ctx, clients_.inherited(), [&](const std::string& group, const auto&) {
+    if (periods.Left(GraceNameOfSubscribers(group), timeout).count() <= 0) {
+      clients_.ForgetInherited(group);
+    }
+  });
 }
 
 void Subscriptions::BecomeMaster(int64_t /*term*/) {
@@ -118,9 +127,11 @@ void Subscriptions::ApplyChange(SubscribedGroups change, const RecordInfo& /*rec
   MarkChanged();
 }
 
-SubscribedGroups Subscriptions::CopyState() const {
+Result<SubscribedGroups> Subscriptions::CopyState(Context& ctx) const {
   SubscribedGroups state;
-  for (const auto& [name, group] : groups_) state.groups.push_back(group);
+  RMQ_TRY(ForEachInSteps(ctx, groups_, [&](const std::string&, const wire::ConsumerData& group) {
+    state.groups.push_back(group);
+  }));
   return state;
 }
 

@@ -30,37 +30,34 @@ class Subscriptions final : public Table<SubscribedGroups, SubscribedGroups> {
  public:
   // Both outlive it.
   Subscriptions(Proposer& proposer, ClientTable& clients, const runtime::Clock& clock)
-      : Table("subscriptions", Policy::kDerived),
-        proposer_(proposer),
-        clients_(clients),
-        clock_(clock) {}
+      : Table("subscriptions"), proposer_(proposer), clients_(clients), clock_(clock) {}
 
   // At the master: proposes what the ClientTable has of `group`, or of all groups, if that is new.
   // Versions are times by the members' clocks, and decide nothing here (I18): the caller says
   // whether a member has named a new one.
   void Record(const std::string& group, bool has_new_version);
-  void RecordAll();
+  Result<void> RecordAll(Context& ctx);
   // At a new master: proposes the groups that have members here. They may have named versions that
   // the last master did not record.
   void RecordConnected();
 
   // The subscriptions of an earlier master's consumer group last for `timeout` without a heartbeat.
-  void ListGracePeriods(const GracePeriods& periods, milliseconds timeout,
-                        GracePeriods::List& list) const;
-  void ExpireInherited(const GracePeriods& periods, milliseconds timeout);
+  Result<void> ListGracePeriods(Context& ctx, const GracePeriods& periods, milliseconds timeout,
+                                GracePeriods::List& list) const;
+  Result<void> ExpireInherited(Context& ctx, const GracePeriods& periods, milliseconds timeout);
 
   void BecomeMaster(int64_t term) override;
   void BecomeReplica() override;
 
  private:
   void ApplyChange(SubscribedGroups change, const RecordInfo& record) override;
-  [[nodiscard]] SubscribedGroups CopyState() const override;
+  Result<SubscribedGroups> CopyState(Context& ctx) const override;
   void ReplaceState(SubscribedGroups state) override;
 
   Proposer& proposer_;
   ClientTable& clients_;
   const runtime::Clock& clock_;
-  std::map<std::string, wire::ConsumerData> groups_;
+  Rows<std::string, wire::ConsumerData> groups_;
   bool is_replica_ = true;
 };
 

@@ -9,10 +9,15 @@
 #include "broker/tables/consumer_offsets.h"
 #include "broker/tables/queue_locks.h"
 #include "broker/tables/subscription_groups.h"
+#include "broker/tables/table_files.h"
 #include "broker/tables/topics.h"
 #include "sim/sim_test.h"
 
 namespace rmq::broker {
+
+inline std::string JsonOf(Context& ctx, const StateMachine& table) {
+  return table.TakeSnapshot(ctx).value()({});
+}
 
 class TestTables final : public Proposer {
  public:
@@ -25,11 +30,18 @@ class TestTables final : public Proposer {
         offsets(sim.runtime().clock()),
         locks(*this, sim.runtime().clock()),
         ctx_(ctx),
-        log_(sim.runtime().log()),
+        files_(sim.runtime().log(), {&topics, &groups, &offsets, &locks}),
         directory_(sim.files().OpenDirectory(ctx, "config", /*create=*/true).value()) {}
 
-  bool Load(StateMachine& table) { return table.Load(ctx_, log_, *directory_, {}).has_value(); }
-  bool Save(StateMachine& table) { return table.Save(ctx_, *directory_).has_value(); }
+  bool Load() { return files_.Load(ctx_, *directory_, {}, nullptr).has_value(); }
+  bool Save() {
+    if (!files_.are_behind()) return true;
+    TableCopies copies;
+    for (const StateMachine* table : files_.tables()) {
+      copies.push_back({table, table->change_count(), table->TakeSnapshot(ctx_).value()});
+    }
+    return files_.Save(ctx_, *directory_, std::move(copies)).has_value();
+  }
   // As the next record does. `own`: this broker has written it as the master.
   void Apply(const TableChange& change, bool own = false) {
     const CommitLogOffset at = change.table->applied_offset();
@@ -56,7 +68,7 @@ class TestTables final : public Proposer {
   }
 
   Context& ctx_;
-  runtime::Log& log_;
+  TableFiles files_;
   std::unique_ptr<runtime::Directory> directory_;
 };
 

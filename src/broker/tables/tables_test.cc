@@ -95,14 +95,14 @@ SIM_TEST(ConsumerOffsets, HaveNumbersAsKeysInApachesFieldAlone) {
   TestTables tables(ctx, sim);
   tables.offsets.Commit("G", "T", 0, QueueOffset{90});
   tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"T@G", {{1, 10}}}}}));
-  const std::string file = tables.offsets.TakeSnapshot()({});
+  const std::string file = JsonOf(ctx, tables.offsets);
   EXPECT_THAT(file, testing::EndsWith(R"("offsetTable":{"T@G":{0:90,1:10}},)"
                                       R"("pendingResets":[{"key":"T@G","offset":10,"queueId":1}],)"
                                       R"("unlogged":[{"key":"T@G","offset":90,"queueId":0}]})"));
 
   TestTables restarted(ctx, sim);
-  ASSERT_TRUE(restarted.offsets.Restore(file, {}).has_value());
-  EXPECT_EQ(restarted.offsets.TakeSnapshot()({}), file);
+  ASSERT_TRUE(restarted.offsets.Restore(ctx, file, {}).has_value());
+  EXPECT_EQ(JsonOf(ctx, restarted.offsets), file);
 }
 
 // HA-43.
@@ -138,13 +138,13 @@ SIM_TEST(ConsumerOffsets, OfAMasterAreInItsSnapshotOnlyAsTheirRecordsHaveThem) {
   master.offsets.Commit("G", "T", 0, QueueOffset{9});
   master.offsets.Commit("G", "T", 1, QueueOffset{11});
   master.offsets.Commit("H", "T", 0, QueueOffset{1});
-  EXPECT_EQ(master.offsets.TakeSnapshot()({}), replica.offsets.TakeSnapshot()({}));
+  EXPECT_EQ(JsonOf(ctx, master.offsets), JsonOf(ctx, replica.offsets));
   apply(first);
-  EXPECT_EQ(master.offsets.TakeSnapshot()({}), replica.offsets.TakeSnapshot()({}));
+  EXPECT_EQ(JsonOf(ctx, master.offsets), JsonOf(ctx, replica.offsets));
   EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{9});
 
   master.offsets.BecomeReplica();
-  EXPECT_EQ(master.offsets.TakeSnapshot()({}), replica.offsets.TakeSnapshot()({}));
+  EXPECT_EQ(JsonOf(ctx, master.offsets), JsonOf(ctx, replica.offsets));
   EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{5});
   EXPECT_FALSE(master.offsets.has_unlogged());
 }
@@ -162,10 +162,10 @@ SIM_TEST(PopLeases, OfAMasterAreInItsSnapshotOnlyAsTheirRecordsHaveThem) {
   leases.Adopt({{.key = "T@G", .next = 0}});
   metadata.Start();
   leases.Submit({.key = "T@G", .from = 0, .next = 3});
-  EXPECT_THAT(leases.TakeSnapshot()({}), testing::HasSubstr(R"("next":0)"));
+  EXPECT_THAT(JsonOf(ctx, leases), testing::HasSubstr(R"("next":0)"));
   ctx.SleepFor(seconds(1)).value();
   leases.Submit({.key = "T@G", .from = 3, .next = 7});
-  EXPECT_THAT(leases.TakeSnapshot()({}), testing::HasSubstr(R"("next":3)"));
+  EXPECT_THAT(JsonOf(ctx, leases), testing::HasSubstr(R"("next":3)"));
   EXPECT_EQ(leases.Find("T@G", 0)->next(), 7);
 
   metadata.log().BecomeReplica();
@@ -180,11 +180,11 @@ SIM_TEST(ConsumerOffsets, AreUnloggedInASnapshotUntilTheirRecordIsApplied) {
   TestTables follower(ctx, sim);
   leader.offsets.Commit("G", "T", 0, QueueOffset{5});
   const OffsetsChange change = leader.offsets.TakeUnlogged(1000).at(0);
-  follower.offsets.Restore(leader.offsets.TakeSnapshot()({}), {}).value();
+  follower.offsets.Restore(ctx, JsonOf(ctx, leader.offsets), {}).value();
   EXPECT_TRUE(follower.offsets.has_unlogged());
 
   leader.Apply(leader.offsets.Encode(change), /*own=*/true);
-  follower.offsets.Restore(leader.offsets.TakeSnapshot()({}), {}).value();
+  follower.offsets.Restore(ctx, JsonOf(ctx, leader.offsets), {}).value();
   EXPECT_FALSE(follower.offsets.has_unlogged());
 }
 
@@ -198,7 +198,7 @@ SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
   Metadata slave(sim.runtime(), config, *store, clients);
   slave.Load(ctx).value();
   const auto progress_at_slave = [&] {
-    const Bytes snapshot = master.TakeSnapshot(ctx);
+    const Bytes snapshot = master.TakeSnapshot(ctx).value();
     slave.InstallSnapshot(ctx, snapshot.text()).value();
     return slave.offsets().Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
   };

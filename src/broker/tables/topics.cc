@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "broker/config/attributes.h"
@@ -14,20 +15,22 @@ namespace rmq::broker {
 namespace {
 
 constexpr size_t kMostDeletedTopics = 10'000;
+constexpr size_t kMostRecentChanges = 1000;
 constexpr int32_t kReadWrite = wire::kPermRead | wire::kPermWrite;
 
 }  // namespace
 
-Result<void> Topics::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                          CommitLogOffset log_end) {
-  RMQ_TRY(StateMachine::Load(ctx, log, config, log_end));
+Result<void> Topics::FinishLoading(Context& /*ctx*/, runtime::Log& /*log*/,
+                                   runtime::Directory& /*config*/) {
   if (origin() == Origin::kNoFile) Changed();
   AddSystemTopics();
   return {};
 }
 
-TopicsState Topics::CopyState() const {
-  TopicsState state{.topics = ToWire()};
+Result<TopicsState> Topics::CopyState(Context& ctx) const {
+  TopicsState state;
+  RMQ_TRY(CopyInSteps(ctx, topics_, state.topics.topic_config_table));
+  state.topics.data_version = data_version_;
   if (!deleted_.empty()) state.deleted.emplace(deleted_.begin(), deleted_.end());
   if (drain_ != DrainState()) state.drain = drain_;
   if (!with_kept_queues_.empty()) state.readable_queues.emplace();
@@ -48,6 +51,7 @@ void Topics::ReplaceState(TopicsState state) {
     deleted_.erase(name);
   }
   data_version_ = state.topics.data_version;
+  recent_.clear();
   drain_ = std::move(state.drain).value_or(DrainState());
   with_kept_queues_.clear();
   for (const auto& [name, count] : state.readable_queues.value_or(ReadableQueueCounts())) {
@@ -58,13 +62,16 @@ void Topics::ReplaceState(TopicsState state) {
 }
 
 // Apache's broker writes a later data version, and no applied offset.
-std::vector<std::string> Topics::RowsOnlyIn(const TopicsState& former, const Edit& edit) {
-  if (!edit.applied_offset && data_version_.counter > former.topics.data_version.counter) return {};
+std::vector<std::string> Topics::RowsOnlyIn(const TopicsState& former) {
+  if (origin() == Origin::kFileWithoutOffset &&
+      data_version_.counter > former.topics.data_version.counter) {
+    return {};
+  }
   std::vector<std::string> names;
   for (const auto& [name, topic] : former.topics.topic_config_table) {
     if (topics_.contains(name) || IsSystem(name)) continue;
     names.push_back(name);
-    if (!edit.puts_rows_back) continue;
+    if (!keeps_removed_rows()) continue;
     topics_[name] = topic;
     deleted_.erase(name);
   }
@@ -112,7 +119,13 @@ void Topics::ApplyChange(TopicsChange change, const RecordInfo& record) {
     MarkChanged();
   }
   if (has_reserve_time) FindLongestReserveTime();
-  if (changed) Changed();
+  if (!changed) return;
+  if (!change.remove.empty() || change.readable_queues.has_value() || !change.in_order.empty() ||
+      change.drain.has_value()) {
+    return Changed();
+  }
+  Changed(change.put | std::views::transform(&wire::TopicConfig::topic_name) |
+          std::ranges::to<std::vector>());
 }
 
 // It also renews the copy of the topic's settings. True: the count has changed.
@@ -176,10 +189,6 @@ void Topics::BecomeMaster(int64_t term) {
     Changed();
   }
   AddSystemTopics();
-}
-
-wire::TopicConfigSerializeWrapper Topics::ToWire() const {
-  return {.data_version = data_version_, .topic_config_table = {topics_.begin(), topics_.end()}};
 }
 
 // The topics that Apache's broker makes at start, with its numbers of queues and permissions.
@@ -254,7 +263,13 @@ const wire::TopicConfig* Topics::FindReadable(std::string_view topic) {
   return &light_queue_;
 }
 
-void Topics::Changed() {
+void Topics::Changed(std::optional<std::vector<std::string>> only) {
+  if (only.has_value()) {
+    recent_.emplace_back(data_version_, *std::move(only));
+  } else {
+    recent_.clear();
+  }
+  if (recent_.size() > kMostRecentChanges) recent_.pop_front();
   data_version_ = data_version_.Next(clock_.WallNow());
   MarkChanged();
   changed_.NotifyAll();
@@ -318,19 +333,39 @@ bool Topics::Adopt(const std::string& topic, int32_t queue_nums) {
   return true;
 }
 
-wire::TopicConfigSerializeWrapper Topics::ForRegistration() const {
-  wire::TopicConfigSerializeWrapper wrapper = ToWire();
-  for (auto& [name, topic] : wrapper.topic_config_table) {
-    topic.read_queue_nums = ReadableQueueCount(topic);
-    if (drain_.draining && !drain_.open_topics.contains(name)) topic.perm &= ~wire::kPermWrite;
-    topic.topic_sys_flag &= ~wire::kTopicFlagDedup;
-    if (wire::DedupWindowOf(topic.attributes).count() > 0) {
-      topic.topic_sys_flag |= wire::kTopicFlagDedup;
-    }
+wire::TopicConfig Topics::AsRegistered(wire::TopicConfig topic) const {
+  topic.read_queue_nums = ReadableQueueCount(topic);
+  if (drain_.draining && !drain_.open_topics.contains(topic.topic_name))
+    topic.perm &= ~wire::kPermWrite;
+  if (!config_.readable() || !config_.writable()) topic.perm &= config_.broker_permission;
+  topic.topic_sys_flag &= ~wire::kTopicFlagDedup;
+  if (wire::DedupWindowOf(topic.attributes).count() > 0) {
+    topic.topic_sys_flag |= wire::kTopicFlagDedup;
   }
-  if (config_.readable() && config_.writable()) return wrapper;
-  for (auto& [name, topic] : wrapper.topic_config_table) topic.perm &= config_.broker_permission;
+  return topic;
+}
+
+Result<wire::TopicConfigSerializeWrapper> Topics::ForRegistration(Context& ctx) const {
+  wire::TopicConfigSerializeWrapper wrapper{.data_version = data_version_};
+  auto& table = wrapper.topic_config_table;
+  RMQ_TRY(
+      ForEachInSteps(ctx, topics_, [&](const std::string& name, const wire::TopicConfig& topic) {
+        table.emplace_hint(table.end(), name, AsRegistered(topic));
+      }));
   return wrapper;
+}
+
+std::optional<wire::TopicConfigSerializeWrapper> Topics::ChangesForRegistration(
+    const wire::DataVersion& version) const {
+  wire::TopicConfigSerializeWrapper wrapper{.data_version = data_version_};
+  for (const auto& [before, names] : std::views::reverse(recent_)) {
+    if (wrapper.topic_config_table.size() + names.size() > kMostRecentChanges) break;
+    for (const std::string& name : names) {
+      wrapper.topic_config_table.try_emplace(name, AsRegistered(topics_.at(name)));
+    }
+    if (before == version) return wrapper;
+  }
+  return std::nullopt;
 }
 
 }  // namespace rmq::broker

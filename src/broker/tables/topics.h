@@ -4,6 +4,7 @@
 // by which NameServers see that they are behind. Rules: spec/store/config-files.md, metadata.md.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -69,18 +70,17 @@ struct TopicsState {
 
 class Topics final : public Table<TopicsChange, TopicsState> {
  public:
-  using TopicTable = std::map<std::string, wire::TopicConfig, std::less<>>;
+  using TopicTable = Rows<std::string, wire::TopicConfig>;
   // Of the topics that are named after the broker and after its cluster.
   static constexpr int32_t kQueuesOfBrokerTopic = 1;
   static constexpr int32_t kQueuesOfClusterTopic = 16;
 
   // All outlive it.
   Topics(Proposer& proposer, const BrokerConfig& config, const runtime::Clock& clock)
-      : Table("topics", Policy::kSnapshot), proposer_(proposer), config_(config), clock_(clock) {}
+      : Table("topics"), proposer_(proposer), config_(config), clock_(clock) {}
 
   // Adds the system's topics, too.
-  Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
-                    CommitLogOffset log_end) override;
+  Result<void> FinishLoading(Context& ctx, runtime::Log& log, runtime::Directory& config) override;
   // NameServers prefer the master of the later term (NS-5).
   void BecomeMaster(int64_t term) override;
 
@@ -136,13 +136,17 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   const DrainState& drain() const { return drain_; }
   // What is registered with NameServers: every topic with all its readable queues, its permission
   // narrowed by the broker's and by a drain.
-  wire::TopicConfigSerializeWrapper ForRegistration() const;
+  // It is copied in steps, so topics may be newer than the data version.
+  Result<wire::TopicConfigSerializeWrapper> ForRegistration(Context& ctx) const;
+  // The same with only the topics that were made or changed after `version`. Empty: those are not
+  // known, or more has changed.
+  std::optional<wire::TopicConfigSerializeWrapper> ChangesForRegistration(
+      const wire::DataVersion& version) const;
   // Their messages are sent in order: `topics` are the keys. Unknown ones are left out.
   void MarkInOrder(const std::map<std::string, std::string>& topics);
   // The broker's permission or its Filter Servers are others: NameServers take topics over only
   // with a new data version.
   void RegistrationChanged() { Changed(); }
-  wire::TopicConfigSerializeWrapper ToWire() const;
 
   // Notified after every change: who registers with NameServers waits here.
   runtime::Condition& changed() { return changed_; }
@@ -154,15 +158,17 @@ class Topics final : public Table<TopicsChange, TopicsState> {
  private:
   void FindLongestReserveTime();
   void AddSystem(std::string_view topic, int32_t queues, int32_t perm);
-  void Changed();
+  // `only`: nothing but these topics has changed, and they exist.
+  void Changed(std::optional<std::vector<std::string>> only = std::nullopt);
+  wire::TopicConfig AsRegistered(wire::TopicConfig topic) const;
   bool SetReadableQueueCount(const std::string& name, int32_t count);
   const wire::TopicConfig& Create(wire::TopicConfig topic);
   void Remove(const std::string& topic, const RecordInfo& record);
   void ApplyChange(TopicsChange change, const RecordInfo& record) override;
-  TopicsState CopyState() const override;
+  Result<TopicsState> CopyState(Context& ctx) const override;
   void ReplaceState(TopicsState state) override;
   [[nodiscard]] std::string_view rows_property() const override { return "topicConfigTable"; }
-  std::vector<std::string> RowsOnlyIn(const TopicsState& former, const Edit& edit) override;
+  std::vector<std::string> RowsOnlyIn(const TopicsState& former) override;
   void BecomeReplica() override { unpurged_.clear(); }
 
   Proposer& proposer_;
@@ -179,6 +185,8 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   std::multiset<std::string, std::less<>> deleting_;
   std::set<std::string, std::less<>> unpurged_;
   runtime::Condition changed_;
+  // The last changes, each with the data version before it.
+  std::deque<std::pair<wire::DataVersion, std::vector<std::string>>> recent_;
   int64_t longest_reserve_hours_ = 0;
   std::function<void(int64_t)> follow_reserve_time_;
 };

@@ -1,4 +1,4 @@
-// Users has the users that operators have made or changed, with their policies; users.json.
+// Users has the users that operators have made or changed, with their policies.
 // Passwords in it are sealed. One executor. Rules: ACCESS-8, ACCESS-12.
 #pragma once
 
@@ -61,32 +61,39 @@ struct UserTable {
 
 class Users final : public Table<UserRecord, UserTable> {
  public:
-  Users() : Table("users", Policy::kSnapshot) {}
+  Users() : Table("users") {}
 
-  [[nodiscard]] const std::map<std::string, UserRecord>& all() const { return table_.users; }
-  // `changed` is called after each change.
-  void WhenChanged(std::function<void()> changed) { changed_ = std::move(changed); }
+  [[nodiscard]] const Rows<std::string, UserRecord>& all() const { return users_; }
+  // `changed` is called after each change, with the name of the user. That is empty if any user may
+  // have changed.
+  void WhenChanged(std::function<void(const std::string&)> changed) {
+    changed_ = std::move(changed);
+  }
 
  private:
   void ApplyChange(UserRecord user, const RecordInfo& /*record*/) override {
     // The record of a deletion keeps a user of the configuration out.
     if (user.deleted && !user.is_configured) {
-      table_.users.erase(user.name);
+      users_.erase(user.name);
     } else {
-      table_.users[user.name] = user;
+      users_[user.name] = user;
     }
     MarkChanged();
-    if (changed_) changed_();
+    if (changed_) changed_(user.name);
   }
-  [[nodiscard]] UserTable CopyState() const override { return table_; }
+  Result<UserTable> CopyState(Context& ctx) const override {
+    UserTable table;
+    RMQ_TRY(CopyInSteps(ctx, users_, table.users));
+    return table;
+  }
   void ReplaceState(UserTable table) override {
-    table_ = std::move(table);
-    if (changed_) changed_();
+    users_.clear();
+    users_.merge(table.users);
+    if (changed_) changed_({});
   }
-  [[nodiscard]] std::string_view rows_property() const override { return "users"; }
 
-  UserTable table_;
-  std::function<void()> changed_;
+  Rows<std::string, UserRecord> users_;
+  std::function<void(const std::string&)> changed_;
 };
 
 }  // namespace rmq::broker

@@ -97,6 +97,7 @@ export default {
   "Its id in controller mode": "它在 Controller 模式中的 ID",
   "The latest term that it knows": "它所知的最新任期",
   "The ids of the brokers that each send waits for": "每次发送都要等待的 Broker 的 ID",
+  "The longest time for which its main thread did one thing": "主线程连续处理一件事的最长时间",
   "The members of the replica group, as this member sees them": "该成员所见的 DLedger 组",
   "How many of these it holds now": "当前持有的数量",
   "How many there were, how many were refused, how long they took": "总数、被拒绝的数量和耗时",
