@@ -13,6 +13,8 @@
 #include "ha/mode.h"
 #include "ha/safety_net.h"
 #include "raft/generation.h"
+#include "runtime/channel.h"
+#include "runtime/gate.h"
 #include "runtime/log_event.h"
 #include "wire/json_bean.h"
 
@@ -24,6 +26,7 @@ constexpr int64_t kComparedBytes = 1 << 20;
 constexpr milliseconds kPipeliningRoundTrip{4};
 constexpr int64_t kMaxFetchesOfNearSource = 4;
 constexpr seconds kProgressInterval{5};
+constexpr seconds kSnapshotTimeout{30};
 constexpr milliseconds kNotesInterval{200};
 
 }  // namespace
@@ -107,7 +110,7 @@ size_t LogCopier::FetchesToKeepInFlight(const Request& request) const {
 
 Result<Reply> LogCopier::Fetch(Context& ctx, Request request) {
   const size_t wanted = FetchesToKeepInFlight(request);
-  // A snapshot may have to follow, and its request would wait for each fetch in flight.
+  // A snapshot may have to follow, and the bytes of each fetch in flight would be dropped.
   const bool may_pipeline = request.in_epoch && has_state_;
   if (!may_pipeline || (wanted == 1 && in_flight_ == 0)) return Call(ctx, request);
   RMQ_SOMETIMES("ha: a far replica pipelines its fetches", is_far_);
@@ -296,17 +299,14 @@ bool LogCopier::caught_up() const {
          node_.log.written().value >= described_.log.end;
 }
 
-Result<void> LogCopier::Step(Context& ctx) {
-  RMQ_ASSERT(!node_.leads);
-  RMQ_ASSERT(node_.source.has_value());  // Match has succeeded.
-  RMQ_ASSERT(node_.log.writing() == store::Writing::kRefused);
-  RMQ_TRY(AdoptEpochs(ctx));
+// The fetch that acknowledges the local log, and asks for the bytes after it.
+Request LogCopier::NextFetch(Tick now) {
   const std::vector<Epoch>& epochs = described_.log.epochs;
   Request request = node_.MakeRequest(RequestType::kFetch);
   request.in_epoch = *adopted_ == epochs.size();
   request.end = node_.log.held().value;
   request.log_intact = !node_.integrity.is_suspect();
-  request.notes = TakeChangedNotes(ctx.Now());
+  request.notes = TakeChangedNotes(now);
   const store::SpacePlan space = node_.log.disk().Plan();
   request.headroom = space.headroom;
   if (space.is_stuck || (space.is_relieved && space.refuses())) request.disk_full = true;
@@ -314,6 +314,15 @@ Result<void> LogCopier::Step(Context& ctx) {
   request.from = assembler_.next();
   RMQ_ASSERT(request.end <= request.from);
   request.until = request.in_epoch ? INT64_MAX : epochs[*adopted_].begin;
+  return request;
+}
+
+Result<void> LogCopier::Step(Context& ctx) {
+  RMQ_ASSERT(!node_.leads);
+  RMQ_ASSERT(node_.source.has_value());  // Match has succeeded.
+  RMQ_ASSERT(node_.log.writing() == store::Writing::kRefused);
+  RMQ_TRY(AdoptEpochs(ctx));
+  Request request = NextFetch(ctx.Now());
   RMQ_TRY(const Reply reply, Fetch(ctx, request));
   if (reply.headroom.has_value()) node_.log.disk().NoteHeadroomOfMajority(*reply.headroom);
   if (reply.new_epoch) {
@@ -375,16 +384,42 @@ void LogCopier::FollowExpiry(const History& source) {
   awaited_log_.reset();
 }
 
-// META-8.
+// META-8, META-20. Large tables take longer than either side waits for the other. So the snapshot
+// has a connection of its own, and fetches of no bytes keep this one alive.
 Result<void> LogCopier::InstallSnapshot(Context& ctx) {
-  RMQ_BUGGIFY_PAUSE(ctx, "ha: a snapshot is installed late");
   RMQ_ASSERT(!node_.leads);
   RMQ_REACHED("ha: a replica takes a snapshot of the tables");
   has_state_ = false;
+  runtime::Future<Result<void>> installed;
+  runtime::Gate beside;
+  ctx.executor().Spawn(beside, "ha snapshot",
+                       [&](Context& own) { installed.Set(CopyTables(own)); });
+  Result<void> outcome;
+  while (outcome.has_value()) {
+    Context stoppable = ctx.WithCancellation(stop_);
+    Context timed = stoppable.WithTimeout(kMaxFetchWait);
+    if (const auto ended = installed.Get(timed); ended.has_value()) {
+      outcome = **ended;
+      break;
+    }
+    RMQ_REACHED("ha: a replica keeps in touch during a snapshot");
+    Request request = NextFetch(ctx.Now());
+    request.until = request.from;
+    outcome = Call(ctx, request).transform([&](const Reply&) { node_.source->heard = ctx.Now(); });
+  }
+  beside.Close(ctx);
+  return outcome;
+}
+
+Result<void> LogCopier::CopyTables(Context& ctx) {
+  RMQ_BUGGIFY_PAUSE(ctx, "ha: a snapshot is installed late");
   Request request = node_.MakeRequest(RequestType::kSnapshot);
+  request.from_replica = purpose_ == Purpose::kFollow;
+  request.epoch_id = described_.log.last().id;
   request.until = std::max(node_.log.begin(), node_.log.committed()).value;
-  RMQ_TRY(const Reply reply, Call(ctx, request));
-  RMQ_TRY(node_.host.InstallSnapshot(ctx, reply.body.text()));
+  RMQ_TRY(const Reply reply, node_.CallOnce(ctx, address_, request, kSnapshotTimeout));
+  Context uncancelled = ctx.WithoutEnd();
+  RMQ_TRY(node_.host.InstallSnapshot(uncancelled, reply.body.text()));
   node_.needs_snapshot = false;
   return {};
 }

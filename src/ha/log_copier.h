@@ -78,7 +78,9 @@ class LogCopier {
   Result<void> Truncate(Context& ctx, const CommonPrefix& common);
   Result<void> CopyExpiredQueues(Context& ctx);
   Result<void> AdoptEpochs(Context& ctx);
+  Request NextFetch(Tick now);
   Result<void> InstallSnapshot(Context& ctx);
+  Result<void> CopyTables(Context& ctx);
   void FollowExpiry(const History& source);
   void LogProgress(Tick now);
   std::optional<MemberNotes> TakeChangedNotes(Tick now);
