@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <regex>
@@ -95,7 +96,10 @@ std::string Captured(const std::string& text, const std::string& pattern) {
 // Flags of mqstandalone for ports that were free a moment ago.
 std::string FreePortFlags(Context& ctx, runtime::Runtime& runtime) {
   constexpr int kPorts = 6;  // The broker takes the second, the fourth and the fifth.
-  for (int first = 22'000; first < 23'000 - kPorts; first += kPorts) {
+  // The shards of this test run at the same time, so each looks in a range of its own.
+  const char* shard = std::getenv("GTEST_SHARD_INDEX");
+  const int begin = 22'000 + 100 * (shard == nullptr ? 0 : std::atoi(shard));
+  for (int first = begin; first < begin + 100 - kPorts; first += kPorts) {
     int free = 0;
     for (int port = first; port < first + kPorts; ++port) {
       const Endpoint at{IpAddress::Any(), static_cast<uint16_t>(port)};
