@@ -1,4 +1,4 @@
-// CatalogTable is this group's copy of the cluster's catalog. The keeper has all
+// CatalogTable is this replica group's copy of the cluster's catalog. The catalog leader has all
 // entries. Another group has those that hold for all, and those of its own topics.
 //
 // Merging is commutative, so copies that have seen the same entries are equal, and so are their
