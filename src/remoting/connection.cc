@@ -544,6 +544,12 @@ std::shared_ptr<Connection> Connection::Start(runtime::Runtime& runtime,
 void Connection::Reply(const RemotingCommand& request, RemotingCommand response,
                        std::vector<Bytes> body) {
   if (request.IsOneway() || closed()) return;  // CONN-4
+  // CURSOR-8: Go's client takes any response for a success, and keeps the message after a timeout.
+  if (request.request_code() == wire::RequestCode::kConsumerSendMsgBack &&
+      request.language == wire::LanguageCode::kGo &&
+      response.response_code() != wire::ResponseCode::kSuccess) {
+    return;
+  }
   const size_t body_size = BodySize(response, body);
   if (!FitsAFrame(response, body_size, impl_->handler_.MaxFrameSize())) {
     response =
