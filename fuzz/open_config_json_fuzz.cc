@@ -32,7 +32,7 @@ struct Tables {
       std::string json = table.TakeSnapshot(ctx).value()({});
       return json.substr(json.find(','));  // without the applied offset
     };
-    return rows(metadata.topics()) + rows(metadata.groups()) + rows(metadata.offsets());
+    return rows(metadata.topics()) + rows(metadata.groups()) + rows(metadata.cursors());
   }
 
   const broker::BrokerConfig config = ConfigOfStore();
@@ -53,7 +53,7 @@ std::pair<std::string, std::string> LoadChangeAndWrite(Context& ctx, sim::Simula
   metadata.log().BecomeReplica();  // A master's file would lack a commit without a record.
   metadata.topics().RegistrationChanged();
   metadata.groups().Rebase(metadata.groups().applied_offset());
-  metadata.offsets().Commit("fuzzed", "fuzzed", 0, QueueOffset{1});
+  metadata.cursors().Commit("fuzzed", "fuzzed", 0, QueueOffset{1});
   Expect(metadata.Save(ctx).has_value(), "not persisted");
   std::string after = tables.Text(ctx);
   tables.store->Close(ctx).value();

@@ -154,7 +154,7 @@ SIM_TEST(AddedGroup, APopWaitsForABrokerThatIsSlowToTellTheSettings) {
   EXPECT_EQ(pops(), wire::ResponseCode::kPollingTimeout);
 }
 
-// POP-25, POP-26.
+// POP-25, CURSOR-6.
 SIM_TEST(AddedGroup, ABrokerThatHangsHoldsANewGroupUpForALimitedTime) {
   GrowingCluster s(ctx, sim);
   s.AddTopicAt(kAddedBroker);
@@ -196,7 +196,7 @@ SIM_TEST(AddedGroup, TheProxyFindsAGroupThatNoBrokerOfItsTopicHas) {
   EXPECT_EQ(answer.assignments(0).message_queue().id(), 0);  // -1 for a group without order
 }
 
-// POP-26.
+// CURSOR-6.
 SIM_TEST(AddedGroup, AGrpcGroupThatPausedKeepsItsBacklog) {
   GrowingCluster s(ctx, sim);
   EXPECT_THAT(s.GrpcTake(kOldBroker), IsEmpty());
@@ -206,7 +206,7 @@ SIM_TEST(AddedGroup, AGrpcGroupThatPausedKeepsItsBacklog) {
   EXPECT_THAT(s.GrpcTake(kAddedBroker), ElementsAre("1", "2", "3"));
 }
 
-// POP-26.
+// CURSOR-6.
 SIM_TEST(AddedGroup, ARemotingPopGroupThatPausedKeepsItsBacklogAlsoAfterRestarts) {
   GrowingCluster s(ctx, sim);
   EXPECT_THAT(s.RunSimpleConsumer(), IsEmpty());
@@ -221,7 +221,7 @@ SIM_TEST(AddedGroup, ARemotingPopGroupThatPausedKeepsItsBacklogAlsoAfterRestarts
   EXPECT_THAT(s.RunSimpleConsumer(), ElementsAre("1", "2", "3"));
 }
 
-// POP-26.
+// CURSOR-6.
 SIM_TEST(AddedGroup, APushConsumerThatPausedKeepsItsBacklog) {
   GrowingCluster s(ctx, sim);
   EXPECT_THAT(s.RunPushConsumer(), IsEmpty());
@@ -231,7 +231,7 @@ SIM_TEST(AddedGroup, APushConsumerThatPausedKeepsItsBacklog) {
   EXPECT_THAT(s.RunPushConsumer(), ElementsAre("1", "2", "3"));
 }
 
-// POP-26, seed 459314403039. The first question leaves a connection that the power cut kills.
+// CURSOR-6, seed 459314403039. The first question leaves a connection that the power cut kills.
 SIM_TEST(AddedGroup, AsksABrokerThatHasLostPowerOnANewConnection) {
   GrowingCluster s(ctx, sim);
   s.AddTopicAt(kAddedBroker);
@@ -253,8 +253,8 @@ SIM_TEST(AddedGroup, AsksABrokerThatHasLostPowerOnANewConnection) {
   EXPECT_EQ(query_for("after"), wire::ResponseCode::kQueryNotFound);
 }
 
-// A broker of the cluster without inspections, as Apache's. Each group has
-// consumed there up to a message of the time `consumed_until`.
+// A broker of the cluster without inspections, as Apache's. Only the consumer group
+// "paused" has an offset there.
 class EarlierBroker final : public remoting::RequestHandler {
  public:
   explicit EarlierBroker(Scenario& s)
@@ -275,28 +275,24 @@ class EarlierBroker final : public remoting::RequestHandler {
 
   void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
                      wire::RemotingCommand request) override {
-    auto response = wire::MakeResponse(request, wire::ResponseCode::kSuccess, "");
-    if (request.request_code() == wire::RequestCode::kGetConsumeStats) {
-      wire::ConsumeStats stats;
-      stats.offset_table[{"ledger", "earlier", 0}].last_timestamp = consumed_until.ms;
-      response.body = Bytes::Copy(wire::ToJson(stats));
-    }
-    connection->Reply(request, std::move(response));
+    const bool is_unknown = request.request_code() == wire::RequestCode::kQueryConsumerOffset &&
+                            request.ext_fields.Find("consumerGroup") != "paused";
+    connection->Reply(request, wire::MakeResponse(request,
+                                                  is_unknown ? wire::ResponseCode::kQueryNotFound
+                                                             : wire::ResponseCode::kSuccess,
+                                                  ""));
   }
   void ConnectionClosed(remoting::Connection& /*connection*/) override {}
-
-  WallTime consumed_until;
 
  private:
   Context& ctx_;
   std::unique_ptr<remoting::Server> server_;
 };
 
-// POP-26.
-SIM_TEST(AddedGroup, AtAnEarlierBrokerTheLastConsumedMessageStandsForTheStart) {
+// CURSOR-6.
+SIM_TEST(AddedGroup, AnOffsetAtApachesBrokerSaysThatTheGroupHasBegun) {
   GrowingCluster s(ctx, sim);
   EarlierBroker earlier(s);
-  const WallTime before = sim.runtime().clock().WallNow();
   s.AddTopicAt(kAddedBroker);
   s.Write(kAddedBroker, {"1", "2"});
   const auto first_popped_by = [&](const std::string& group) {
@@ -307,22 +303,20 @@ SIM_TEST(AddedGroup, AtAnEarlierBrokerTheLastConsumedMessageStandsForTheStart) {
     return std::string(AsText(wire::DecodeStoredMessage(answer.value().body.view()).value().body));
   };
 
-  earlier.consumed_until = before;
   EXPECT_EQ(first_popped_by("paused"), "1");
-  earlier.consumed_until = sim.runtime().clock().WallNow();
   EXPECT_EQ(first_popped_by("new"), "2");
 }
 
-// POP-26. It has an offset at one broker when it comes to the other.
-SIM_TEST(AddedGroup, ANewGroupStillBeginsAtTheLastMessage) {
+// CURSOR-6. It has an offset at one broker when it comes to the other.
+SIM_TEST(AddedGroup, ANewGroupBeginsAtAllBrokersAtOnce) {
   GrowingCluster s(ctx, sim);
   s.AddTopicAt(kAddedBroker);
   s.Write(kOldBroker, {"b1", "b2"});
   s.Write(kAddedBroker, {"a1", "a2"});
 
   EXPECT_THAT(s.GrpcTake(kOldBroker), ElementsAre("b2"));
-  s.SleepFor(seconds(10));
-  EXPECT_THAT(s.GrpcTake(kAddedBroker), ElementsAre("a2"));
+  s.Write(kAddedBroker, {"a3", "a4"});
+  EXPECT_THAT(s.GrpcTake(kAddedBroker), ElementsAre("a2", "a3", "a4"));
 }
 
 void ExpectNewPushConsumerBegins(Context& ctx, sim::Simulation& sim, bool from_first) {
@@ -337,12 +331,12 @@ void ExpectNewPushConsumerBegins(Context& ctx, sim::Simulation& sim, bool from_f
             from_first ? 4U : 0U);
 }
 
-// POP-26.
+// CURSOR-6.
 SIM_TEST(AddedGroup, ANewPushConsumerStillBeginsAtTheEnd) {
   ExpectNewPushConsumerBegins(ctx, sim, /*from_first=*/false);
 }
 
-// POP-26.
+// CURSOR-6.
 SIM_TEST(AddedGroup, ANewPushConsumerFromTheFirstOffsetGetsEverything) {
   ExpectNewPushConsumerBegins(ctx, sim, /*from_first=*/true);
 }

@@ -340,7 +340,7 @@ SIM_TEST(FrequentElections, TheSubscriptionsOfAConsumerGroupWithoutMembersEnd) {
   EXPECT_THAT(waited, Optional(Ge(40)));
 }
 
-// POP-26. A single broker keeps the age of a wait through its restarts, too.
+// CURSOR-6. A single broker keeps the age of a wait through its restarts, too.
 SIM_TEST(FrequentRestarts, ANewConsumerGroupStopsWaitingForABrokerThatHangs) {
   Scenario s(ctx, sim, {.broker_keys = {{"accessMessageInMemoryMaxRatio", "0"}}});
   s.Begin();

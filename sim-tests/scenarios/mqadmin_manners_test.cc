@@ -157,7 +157,7 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
       {"topicClusterList -t orders", "sim"},
       {"allocateMQ -t orders -i x", R"({"result":{"x":[)"},
       {"updateSubGroup -b $A -g x", R"("groupName":"x")"},
-      {"updateSubGroupList -b $A -f /files/g.json", R"("groupCount":1)"},
+      {"updateSubGroupList -c sim -f /files/g.json", R"("groupCount":1)"},
       {"getConsumerConfig -g x", R"("retryMaxTimes":16)"},
       {"deleteSubGroup -b $A -g x", R"("group":"x")"},
       {"setConsumeMode -b $A -g billing -t orders -m PULL", R"("mode":"PULL")"},

@@ -192,6 +192,7 @@ SIM_TEST(SimpleConsumer, GetsAPendingMessageThatItsFormerFilterHasRejected) {
   s.Begin();
   PutOrder(s, "it", {.tags = "red"});
   SimpleMember member(ctx, s.client());
+  ctx.SleepFor(seconds(2)).value();  // Only a filter that a heartbeat has named has a grace time.
   ASSERT_THAT(member.Receive(1, seconds(1), seconds(1)), SizeIs(1));
   member->Subscribe(Scenario::kTopic, "blue").value();
   ASSERT_THAT(member.Receive(1, seconds(3)), IsEmpty());

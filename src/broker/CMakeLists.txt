@@ -6,17 +6,18 @@ rmq_library(NAME broker
     config/old_sizes.cc config/store_keys.cc
     stats/broker_stats.cc stats/dropped_messages.cc stats/traffic_stats.cc
     tables/backlog.cc tables/byte_counts.cc tables/catalog_table.cc tables/client_table.cc
-    tables/consumer_offsets.cc tables/delivery_progress.cc tables/grace_periods.cc tables/last_run.cc
+    tables/cursor.cc tables/cursors.cc tables/cursors_backlog.cc tables/cursors_files.cc
+    tables/delivery_progress.cc tables/grace_periods.cc tables/last_run.cc
     tables/lite_progress.cc tables/lite_subscriptions.cc tables/member_filters.cc tables/message_floors.cc
-    tables/metadata.cc tables/metadata_log.cc tables/owed_messages.cc tables/pop_leases.cc
-    tables/pop_queue.cc tables/queue_locks.cc tables/recoveries.cc tables/rewinder.cc tables/rewinds.cc
-    tables/saved_changes.cc tables/state_machine.cc tables/stored_bytes.cc tables/subscription_groups.cc
+    tables/metadata.cc tables/metadata_log.cc tables/pop_queue.cc tables/queue_locks.cc
+    tables/recoveries.cc tables/rewinder.cc tables/rewinds.cc tables/saved_changes.cc tables/shares.cc
+    tables/state_machine.cc tables/stored_bytes.cc tables/subscription_groups.cc
     tables/subscriptions.cc tables/table_files.cc tables/topics.cc tables/undo.cc
   UNIT
     catalog/catalog.cc catalog/catalog_follower.cc catalog/catalog_peers.cc catalog/catalog_server.cc
     catalog/catalog_writer.cc catalog/entries.cc catalog/entry_values.cc catalog/join_plan.cc
     cluster/announcements.cc cluster/filter_servers.cc cluster/forwarder.cc cluster/group_copier.cc
-    cluster/group_starts.cc cluster/java_tables.cc cluster/other_groups.cc cluster/peers.cc
+    cluster/java_tables.cc cluster/other_groups.cc cluster/peers.cc
     cluster/pull_detours.cc cluster/registration.cc cluster/replication.cc cluster/server_trust.cc
     cluster/settings_sharing.cc cluster/table_changes.cc
     deferred/background_service.cc deferred/delayed_delivery.cc deferred/earlier_copies.cc
@@ -28,13 +29,14 @@ rmq_library(NAME broker
     intake/timed_message.cc intake/usage_recorder.cc intake/waiting_message.cc
   UNIT
     consume/assignments.cc consume/client_processor.cc consume/consumer_positions.cc
-    consume/light_backlogs.cc consume/mixed_pulls.cc consume/offset_processor.cc consume/operator_commits.cc
-    consume/pull_backlog.cc consume/pull_hold.cc consume/pull_processor.cc consume/selectors.cc
-    consume/unread_alarm.cc
+    consume/cursor_starts.cc consume/light_backlogs.cc consume/mixed_pulls.cc consume/offset_processor.cc
+    consume/operator_commits.cc consume/pull_backlog.cc consume/pull_hold.cc consume/pull_processor.cc
+    consume/selectors.cc consume/unread_alarm.cc
     expiry/expiring_leases.cc expiry/filter_watch.cc expiry/lite_expiry.cc expiry/message_ages.cc
     expiry/topic_retention.cc
     lite/exclusive_claims.cc lite/subscription_processor.cc
-    members/differences.cc members/member_choice.cc members/owed_delivery.cc members/owed_rules.cc
+    members/differences.cc members/handover.cc members/member_choice.cc members/member_rules.cc
+    members/shared_queues.cc
     pop/ack_processor.cc pop/lease_answers.cc pop/lease_holders.cc pop/lite_readers.cc pop/pop_batch.cc
     pop/pop_hold.cc pop/pop_picker.cc pop/pop_processor.cc pop/pop_target.cc pop/retry_mover.cc
     produce/deduplicator.cc produce/first_copies.cc produce/recent_sends.cc produce/reply_processor.cc
@@ -64,8 +66,8 @@ rmq_test(NAME broker_test SHARDS 4
     tables/byte_counts_test.cc tables/config_files_test.cc tables/grace_periods_test.cc
     tables/metadata_test.cc tables/rewinds_test.cc tables/tables_test.cc
   UNIT
-    consume/backlog_test.cc consume/client_processor_test.cc consume/offset_processor_test.cc
-    consume/pull_processor_test.cc
+    consume/backlog_test.cc consume/client_processor_test.cc consume/cursor_rules_test.cc
+    consume/offset_processor_test.cc consume/pull_processor_test.cc
     expiry/topic_retention_test.cc
     lite/lite_test.cc
     members/members_test.cc
@@ -78,3 +80,4 @@ rmq_test(NAME broker_test SHARDS 4
     admin/admin_test.cc admin/config_admin_test.cc admin/store_admin_test.cc
     recovery/recovery_test.cc
   DEPS rmq::broker_for_test)
+rmq_test(NAME cursor_test SRCS tables/cursor_test.cc DEPS rmq::broker rapidcheck rapidcheck_gtest)

@@ -61,7 +61,7 @@ class OneOfTags final : public store::MessageFilter {
 // revive topic until the offset of kReviveGroup has passed them.
 class PoppedMessages {
  public:
-  PoppedMessages(store::MessageStore& store, const ConsumerOffsets& offsets,
+  PoppedMessages(store::MessageStore& store, const Cursors& offsets,
                  const store::TimerCheckpoint& timers)
       : store_(store), offsets_(offsets), timers_(timers) {}
 
@@ -84,7 +84,7 @@ class PoppedMessages {
     for (const auto& [queue, pop_times] : queues) {
       const auto& [group, topic, queue_id] = queue;
       // Apache's offset follows the pops. What lies behind it is popped again anyway.
-      const int64_t next = offsets_.Find(group, topic, queue_id)
+      const int64_t next = offsets_.OffsetOf(group, topic, queue_id)
                                .value_or(QueueOffset{pop_times.begin()->first})
                                .value;
       LeaseWriter writer;
@@ -121,7 +121,7 @@ class PoppedMessages {
 
   bool IsPending(const wire::StoredMessage& message) const {
     if (message.topic != wire::kTimerTopic) {
-      const auto revived = offsets_.Find(kReviveGroup, message.topic, message.queue_id);
+      const auto revived = offsets_.OffsetOf(kReviveGroup, message.topic, message.queue_id);
       return !revived.has_value() || message.queue_offset > *revived;
     }
     const auto timer = store::ParseTimerRecord(message.properties);
@@ -158,7 +158,7 @@ class PoppedMessages {
   }
 
   store::MessageStore& store_;
-  const ConsumerOffsets& offsets_;
+  const Cursors& offsets_;
   const store::TimerCheckpoint& timers_;
   std::set<InFlight> in_flight_;
 };
@@ -174,7 +174,7 @@ Result<store::TimerCheckpoint> LastTimerCheckpoint(Context& ctx, runtime::Direct
 
 Result<std::vector<QueueChange>> FindPoppedMessages(Context& ctx, runtime::Directory& root,
                                                     store::MessageStore& store,
-                                                    const ConsumerOffsets& offsets) {
+                                                    const Cursors& offsets) {
   RMQ_TRY(const store::TimerCheckpoint timers, LastTimerCheckpoint(ctx, root));
   return PoppedMessages(store, offsets, timers).FindUnacknowledged(ctx);
 }

@@ -4,17 +4,16 @@
 
 #include <vector>
 
-#include "broker/tables/consumer_offsets.h"
-#include "broker/tables/pop_leases.h"
+#include "broker/tables/cursors.h"
 #include "runtime/file_system.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
 
 // `root` is the directory of `store`. Changes nothing. Errors are those of the disk.
-// Returns the states of their queues, for PopLeases::Adopt.
+// Returns the states of their queues, for Cursors::Adopt.
 Result<std::vector<QueueChange>> FindPoppedMessages(Context& ctx, runtime::Directory& root,
                                                     store::MessageStore& store,
-                                                    const ConsumerOffsets& offsets);
+                                                    const Cursors& offsets);
 
 }  // namespace rmq::broker

@@ -31,14 +31,14 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       // Readers that wait in a queue of a deleted topic learn now that it is gone: a topic of the
       // same name begins anew, and may be further than they are by then.
       catalog_(self, core.metadata, core.guard, changes_, peers, [this] { pull_.ReleaseAll(); }),
-      filter_servers_(self, core.metadata.topics(), core.clients, core.metadata.owed(),
+      filter_servers_(self, core.metadata.topics(), core.clients, core.metadata.cursors(),
                       core.rewinder),
       intake_(self, *core.store, core.metadata.topics(), core.stats.traffic,
               core.metadata.stored_bytes()),
       usage_(self.config, core.metadata),
       delays_(self, *core.store, intake_, core.metadata.topics(), core.stats.dropped),
       timed_(self, *core.store, intake_, core.metadata.topics(), core.stats),
-      transactions_(self, *core.store, intake_, core.metadata.offsets(),
+      transactions_(self, *core.store, intake_, core.metadata.cursors(),
                     core.metadata.grace_periods(), core.clients, core.stats, core.guard),
       background_(self.runtime, *core.store, {&delays_, &timed_, &transactions_}),
       deduplicator_(self, *core.store, intake_, core.metadata,
@@ -48,22 +48,25 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       retries_(self, *core.store, intake_, core.metadata, core.rewinder, core.stats, core.guard),
       replies_(self, intake_, core.metadata.topics(), core.clients, peers, core.guard),
       group_copier_(self, core.metadata, peers),
-      group_starts_(self, *core.store, core.metadata, peers),
-      positions_(self.runtime.clock(), *core.store, core.clients, core.metadata.log(),
-                 core.metadata.offsets(), core.metadata.owed(), core.rewinder),
-      mixed_pulls_(self, *core.store, core.metadata, retries_, core.stats.dropped),
+      starts_(self, *core.store, core.metadata, peers),
+      shared_queues_(self, *core.store, core.metadata),
+      handover_(*core.store, core.metadata.cursors(), core.clients.filters(), shared_queues_,
+                retries_, core.stats.dropped),
+      positions_(self, *core.store, core.clients, core.metadata.log(), core.metadata.cursors(),
+                 shared_queues_, core.rewinder),
+      mixed_pulls_(self, *core.store, core.metadata, shared_queues_, handover_, retries_,
+                   core.stats.dropped),
       pull_(self, *core.store, core.metadata, positions_, *core.replication, core.detours,
             filter_servers_, mixed_pulls_, core.stats.traffic, dispatcher_),
-      offsets_(*core.store, core.metadata, positions_, group_starts_, dispatcher_),
-      clients_(self, core.metadata, changes_, *core.replication, filter_servers_, core.guard,
-               dispatcher_),
+      offsets_(*core.store, core.metadata, positions_, starts_, dispatcher_),
+      clients_(self, core.metadata, changes_, *core.replication, filter_servers_, starts_,
+               core.guard, dispatcher_),
       assignments_(self, core.metadata, changes_, catalog_, peers),
-      pops_(self, *core.store, core.metadata, retries_, group_starts_, core.stats),
-      acks_(self.runtime.clock(), core.metadata.leases(), pops_, core.stats.traffic, dispatcher_,
+      pops_(self, *core.store, core.metadata, retries_, starts_, core.stats),
+      acks_(self.runtime.clock(), core.metadata.cursors(), pops_, core.stats.traffic, dispatcher_,
             core.store->log()),
       retry_mover_(*core.store, core.metadata, retries_),
-      owed_delivery_(self, *core.store, core.metadata, retries_, core.guard, core.stats),
-      filter_watch_(self, core.metadata, mixed_pulls_, pops_, offsets_),
+      filter_watch_(self, core.metadata, mixed_pulls_, pops_),
       lite_subscriptions_(self, *core.store, core.metadata, pops_.lite_readers()),
       expiring_leases_(*core.store, core.metadata, retries_, pops_),
       retention_(self, *core.store, core.metadata, changes_, expiring_leases_, core.stats.dropped),
@@ -127,7 +130,7 @@ void BrokerService::ResumeGracePeriods() {
   if (core_.rewinder.loss_is_recent()) pops_.holders().ReleaseAfterLoss();
   pops_.holders().ResumeGracePeriods();
   transactions_.ResumeGracePeriods();
-  group_starts_.ResumeGracePeriods();
+  starts_.ResumeGracePeriods();
   filter_watch_.ResumeGracePeriods();
 }
 
@@ -135,7 +138,7 @@ Result<void> BrokerService::ListGracePeriods(Context& ctx, GracePeriods::List& l
   RMQ_TRY(core_.metadata.queue_locks().ListGracePeriods(ctx, list));
   RMQ_TRY(pops_.holders().ListGracePeriods(ctx, list));
   transactions_.ListGracePeriods(list);
-  group_starts_.ListGracePeriods(list);
+  starts_.ListGracePeriods(list);
   filter_watch_.ListGracePeriods(list);
   RMQ_TRY(lite_subscriptions_.ListGracePeriods(ctx, list));
   return core_.metadata.subscriptions().ListGracePeriods(
@@ -158,8 +161,9 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   executor.Spawn(gate, "record stored bytes", [this](Context& ctx) { usage_.Run(ctx); });
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
   executor.Spawn(gate, "move retries", [this](Context& ctx) { retry_mover_.Run(ctx); });
-  executor.Spawn(gate, "deliver owed messages",
-                 [this, &gate](Context& ctx) { owed_delivery_.Run(ctx, gate); });
+  executor.Spawn(gate, "store held retries", [this](Context& ctx) { retries_.StoreHeld(ctx); });
+  executor.Spawn(gate, "begin cursors", [this](Context& ctx) { starts_.Run(ctx); });
+  executor.Spawn(gate, "hand over", [this](Context& ctx) { handover_.Run(ctx); });
   executor.Spawn(gate, "topic retention", [this](Context& ctx) { retention_.Run(ctx); });
   executor.Spawn(gate, "removed queues", [this](Context& ctx) { removed_queues_.Run(ctx); });
   executor.Spawn(gate, "recover", [this](Context& ctx) { recovery_.Run(ctx); });
@@ -621,7 +625,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   const runtime::StepTimes& steps = self_.runtime.executor().step_times();
   state.table["longestStepMicros"] = fmt::to_string(steps.longest / microseconds(1));
   state.table["longestStepName"] = steps.longest_name;
-  state.table["popPendingMessages"] = fmt::to_string(core_.metadata.leases().pending_count());
+  state.table["popPendingMessages"] = fmt::to_string(core_.metadata.cursors().lease_count());
   state.table["lightQueues"] = fmt::to_string(store.light_queue_count);
   if (core_.metadata.topics().drain().draining) state.table["draining"] = "true";
   if (self_.config.access.authentication_enabled) {

@@ -31,7 +31,7 @@
 #include "broker/expiry/topic_retention.h"
 #include "broker/intake/message_intake.h"
 #include "broker/lite/subscription_processor.h"
-#include "broker/members/owed_delivery.h"
+#include "broker/members/handover.h"
 #include "broker/pop/ack_processor.h"
 #include "broker/pop/pop_processor.h"
 #include "broker/pop/retry_mover.h"
@@ -142,7 +142,9 @@ class BrokerService {
   ReplyProcessor replies_;
 
   GroupCopier group_copier_;
-  GroupStarts group_starts_;
+  CursorStarts starts_;
+  SharedQueues shared_queues_;
+  Handover handover_;
   ConsumerPositions positions_;
   MixedPulls mixed_pulls_;
   PullProcessor pull_;
@@ -152,7 +154,6 @@ class BrokerService {
   PopProcessor pops_;
   AckProcessor acks_;
   RetryMover retry_mover_;
-  OwedDelivery owed_delivery_;
   FilterWatch filter_watch_;
   LiteSubscriptionProcessor lite_subscriptions_;
 

@@ -70,17 +70,17 @@ Result<void> Takeover::Finish(Context& ctx, store::MessageStore& store, Metadata
         {.topic = leftover.topic, .detail = leftover.what, .count = leftover.lost_count});
   }
   const bool has_apaches_offsets =
-      metadata.offsets().origin() == StateMachine::Origin::kFileWithoutOffset;
+      metadata.cursors().origin() == StateMachine::Origin::kFileWithoutOffset;
   // Killed within seconds of its first message, Apache's broker leaves the checkpoint as it was.
   if (!origin_.awaits_takeover && !(has_apaches_offsets && store.was_aborted())) return {};
   RMQ_TRY(const auto root,
           runtime_.files().OpenDirectory(ctx, config_.store_root, /*create=*/false));
   if (!origin_.awaits_takeover) RMQ_TRY(root->Open(ctx, kTakeoverFile, runtime::OpenMode::kCreate));
   RMQ_TRY(const std::vector<QueueChange> popped,
-          FindPoppedMessages(ctx, *root, store, metadata.offsets()));
+          FindPoppedMessages(ctx, *root, store, metadata.cursors()));
   // Leases from an earlier time with this broker are older than Apache's offsets. The checkpoint
   // does not prove that they are stale: a torn one of ours looks like Apache's (STORE-53).
-  const bool has_stale_leases = has_apaches_offsets && !metadata.leases().all().empty();
+  const bool has_stale_leases = has_apaches_offsets && !metadata.cursors().popped().empty();
   if (!popped.empty() || has_stale_leases) RMQ_TRY(metadata.ReplaceLeases(ctx, popped));
   return runtime::RemoveDurably(ctx, *root, kTakeoverFile);
 }

@@ -30,7 +30,7 @@ class ConsumerMember {
   virtual std::map<MessageQueue, int64_t> Offsets(std::string_view topic) const = 0;
   // Goes on from these offsets in those of the queues that it owns.
   virtual void ResetOffsets(const std::map<MessageQueue, int64_t>& offsets) = 0;
-  // It fails while the consumer closes. CR_LATER would cost the message an attempt (MEMBERS-8).
+  // It fails while the consumer closes.
   virtual Result<wire::ConsumeMessageDirectlyResult> ConsumeDirectly(Context& ctx,
                                                                      MessagePtr message) = 0;
 };

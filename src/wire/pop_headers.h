@@ -17,6 +17,7 @@ inline constexpr int32_t kAllQueues = -1;
 // Values of initMode: where a group begins that has no offset in a queue.
 inline constexpr int32_t kInitAtFirst = 0;
 inline constexpr int32_t kInitAtLast = 1;
+inline constexpr int32_t kInitAtTime = 2;
 
 struct PopMessageRequestHeader {
   static constexpr std::string_view kName = "PopMessageRequestHeader";
@@ -35,6 +36,7 @@ struct PopMessageRequestHeader {
   std::string holder;                         // ours: POP-12
   std::optional<int32_t> max_bytes;           // ours: POP-4
   std::optional<bool> one_per_message_group;  // ours: POP-9
+  std::optional<int64_t> init_time;           // for kInitAtTime
 
   template <typename V>
   void Fields(V& v) {
@@ -53,6 +55,7 @@ struct PopMessageRequestHeader {
     v.Optional("holder", holder);
     v.Optional("maxBytes", max_bytes);
     v.Optional("onePerMessageGroup", one_per_message_group);
+    v.Optional("initTime", init_time);
   }
 };
 

@@ -180,7 +180,8 @@ void Oracle::HandedBack(const std::string& group, const MessageId& id, int32_t t
   Set(own.handed_back, number);
   if (IsSet(own.got, number)) return;
   Group::Retry& retry = own.open_retries[number];
-  if (retry.times <= times) retry = {RetryName(id, group, times + 1), times + 1};
+  if (retry.name.empty() || retry.times <= times)
+    retry = {RetryName(id, group, times + 1), times + 1};
 }
 
 void Oracle::GivenUp(const std::string& group, const MessageId& id) {

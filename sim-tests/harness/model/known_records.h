@@ -52,11 +52,6 @@ class KnownRecords {
   const std::set<int64_t>& Commits(const std::string& group, const MessageQueue& queue) {
     return commits_[{group, queue}];
   }
-  // Whether a commit of the group has gone past this offset.
-  bool IsBeforeCommit(const std::string& group, const MessageQueue& queue, int64_t offset) {
-    const std::set<int64_t>& commits = Commits(group, queue);
-    return !commits.empty() && offset < *commits.rbegin();
-  }
   // The moment since which the log that answers `call` has been the master's.
   [[nodiscard]] Moment AsOf(const Exchange& call) const;
 

@@ -71,7 +71,7 @@ struct LeaseRule::Pop {
 
 // --- what a request names ---
 
-// POP-15, LITE-7.
+// CURSOR-1, LITE-7.
 std::vector<LeaseRule::Scope> LeaseRule::ResetsIn(const Exchange& call) {
   const auto field = [&](std::string_view name) { return TextField(call.request, name); };
   switch (call.code()) {

@@ -27,6 +27,10 @@ void OffsetRule::Requested(const Exchange& call) {
     using enum wire::RequestCode;
     case kPullMessage:
     case kLitePullMessage:
+      if (const auto reader = GroupAndQueueOf(call);
+          records_.Commits(reader.first, reader.second).empty()) {
+        first_pulls_[reader].insert(NumberField(request, "queueOffset"));
+      }
       if ((NumberField(request, "sysFlag") & wire::kPullCommitsFlag) == 0) return;
       [[fallthrough]];
     case kUpdateConsumerOffset: {
@@ -74,19 +78,23 @@ void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& res
   const auto [group, queue] = GroupAndQueueOf(call);
   const int64_t offset = NumberField(response, "offset");
   const std::set<int64_t>& committed = records_.Commits(group, queue);
-  // A group without an offset may be sent to the queue's first message (POP-26). The deletion of
+  // A new group may be sent to the queue's first message, or to its end (CURSOR-2). The deletion of
   // a topic takes its offsets along, and a purge or retention moves its first message.
-  const bool may_be_start = TextField(call.request, "setZeroIfNotFound") != "false" &&
-                            (committed.empty() || offset <= *committed.begin() ||
-                             cluster_.oracle().WasDeleted(queue.broker_name, queue.topic) ||
-                             cluster_.oracle().WasPurged(queue.broker_name, queue.topic) ||
-                             MayFollowExpired(queue, offset));
-  // MEMBERS-6: a commit stops at the first owed message.
-  const bool may_be_held_back = subscriptions_.HaveDiffered(group, queue.topic) &&
-                                records_.IsBeforeCommit(group, queue, offset);
+  const bool may_be_first = offset == 0 ||
+                            cluster_.oracle().WasDeleted(queue.broker_name, queue.topic) ||
+                            cluster_.oracle().WasPurged(queue.broker_name, queue.topic) ||
+                            MayFollowExpired(queue, offset);
+  const bool may_be_new = TextField(call.request, "setZeroIfNotFound") != "false" &&
+                          (committed.empty() || offset <= *committed.begin());
+  // CURSOR-4: the first pull fixes the start, at its offset or before.
+  const std::set<int64_t>& pulled = first_pulls_[{group, queue}];
+  const bool may_be_start = may_be_first || may_be_new || pulled.contains(offset) ||
+                            (!pulled.empty() && offset < *pulled.begin());
+  // MEMBERS-8: the broker moves a set on that is away.
+  const bool may_be_handed_over = subscriptions_.HaveDiffered(group);
   if (committed.contains(offset) || may_be_start || wire::IsLmq(queue.topic) ||
       wire::IsSystemGroup(group) || moved_by_broker_.contains({group, queue.topic}) ||
-      moved_by_broker_.contains({group, ""}) || may_be_held_back) {
+      moved_by_broker_.contains({group, ""}) || may_be_handed_over) {
     return;
   }
   Oracle& oracle = cluster_.oracle();

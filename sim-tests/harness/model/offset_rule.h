@@ -2,6 +2,7 @@
 // a client has committed. BROKER-16, BROKER-20, BROKER-21.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 
@@ -30,6 +31,8 @@ class OffsetRule final : public Rule {
   // By group and topic; an empty topic stands for all. The broker works out their offsets, because
   // of a pop, a reset or a clone.
   std::set<std::pair<std::string, std::string>> moved_by_broker_;
+  // By group and queue: the offsets of the pulls before the first commit.
+  std::map<std::pair<std::string, MessageQueue>, std::set<int64_t>> first_pulls_;
 };
 
 }  // namespace rmq::simtest

@@ -46,19 +46,19 @@ int64_t OffsetInQueue(const wire::StoredMessage& record, const MessageQueue& que
 }
 
 // BROKER-12. The remark names the store's status, unless the broker sends the reader elsewhere.
-// A read from the disk may go on past the maximum offset that the queue had at its start.
 bool FitsCode(const wire::RemotingCommand& response, int64_t from, int64_t next, int64_t min,
               int64_t max) {
   const std::string_view status = response.remark;
   switch (response.response_code()) {
     case wire::ResponseCode::kSuccess:
-      return min <= from && from < std::min(next, max);
+      return min <= from && from < next && next <= max;
     case wire::ResponseCode::kPullRetryImmediately:
-      return next == from || (min <= from && from < std::min(next, max));
+      return next == from || (min <= from && from < next && next <= max);
     case wire::ResponseCode::kPullNotFound:
       return next == from && (from >= max || status == "OFFSET_FOUND_NULL");
     default:
-      if (status == "OWED_MESSAGE") return min <= next && next < from;  // MEMBERS-9
+      if (status == "SUBSCRIBED_EARLIER") return min <= next && next < from;  // CURSOR-4
+      if (status == "OWED_MESSAGE") return min <= next && next != from;       // MEMBERS-9
       if (status == "OFFSET_RESET" || status.contains("lost")) return true;
       return next != from && next == std::clamp(from, min, max);
   }
@@ -150,8 +150,7 @@ void ReadRule::CheckPull(const Exchange& call, const wire::RemotingCommand& resp
                   fmt::format("code {} ({}) and the next offset {} in a queue from {} to {}",
                               response.code, response.remark, pull.next, pull.min, pull.max));
   }
-  if (response.remark == "OWED_MESSAGE" &&
-      !subscriptions_.HaveDiffered(pull.group, pull.queue.topic)) {
+  if (response.remark == "OWED_MESSAGE" && !subscriptions_.HaveDiffered(pull.group)) {
     return Report("I5", call, "sent back to an owed message, though its members are alike");
   }
   // A replica that has not asked the store sends no remark (HA-83, HA-84).
@@ -234,7 +233,7 @@ void ReadRule::CheckAgainstKnownQueue(const Pull& pull, Records records) {
       records = records.subspan(1);
     }
     if (!records.empty() && records.front().queue_offset.value == offset) continue;
-    if (!filters.AllSelect(record.properties) || MaySkip(pull, offset) ||
+    if (!filters.AllSelect(record.properties) || MaySkip(pull, record.properties) ||
         is_excused(record, /*may_be_older=*/offset < first))
       continue;
     return Report(
@@ -243,12 +242,12 @@ void ReadRule::CheckAgainstKnownQueue(const Pull& pull, Records records) {
   }
 }
 
-// Where members differ, a pull leaves out what was committed behind an owed message (MEMBERS-7),
-// and the retries that are for other members (MEMBERS-11).
-bool ReadRule::MaySkip(const Pull& pull, int64_t offset) {
-  return subscriptions_.HaveDiffered(pull.group, pull.queue.topic) &&
-         (records_.IsBeforeCommit(pull.group, pull.queue, offset) ||
-          wire::IsRetryTopic(pull.queue.topic));
+// Where members differ, a pull leaves out what another set owns (MEMBERS-7), and the retries that
+// its member does not select (MEMBERS-11).
+bool ReadRule::MaySkip(const Pull& pull, std::string_view properties) const {
+  return subscriptions_.HaveDiffered(pull.group) &&
+         (wire::IsRetryTopic(pull.queue.topic) ||
+          subscriptions_.CountSelecting(pull.group, pull.queue.topic, properties) > 1);
 }
 
 // BROKER-15. A pull that misses its message still gets it when its time is over. No fault explains

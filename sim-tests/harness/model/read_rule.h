@@ -46,7 +46,7 @@ class ReadRule final : public Rule {
   void CheckPull(const Exchange& call, const wire::RemotingCommand& response, Records records);
   void CheckPulledRecords(const Pull& pull, Records records);
   void CheckAgainstKnownQueue(const Pull& pull, Records records);
-  bool MaySkip(const Pull& pull, int64_t offset);
+  [[nodiscard]] bool MaySkip(const Pull& pull, std::string_view properties) const;
   void CheckWasWoken(const Pull& pull, const wire::StoredMessage& first);
   void CheckPop(const Exchange& call, Records records);
   void CheckQuery(const Exchange& call, Records records);

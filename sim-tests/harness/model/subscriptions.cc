@@ -20,47 +20,36 @@ bool PossibleFilters::AllReject(std::string_view properties) const {
   });
 }
 
+bool Subscriptions::HaveDiffered(const std::string& group) const {
+  const auto sets = sets_.find(group);
+  return sets != sets_.end() && sets->second.size() > 1;
+}
+
+int64_t Subscriptions::CountSelecting(const std::string& group, const std::string& topic,
+                                      std::string_view properties) const {
+  const auto sets = sets_.find(group);
+  if (sets == sets_.end()) return 0;
+  return std::ranges::count_if(sets->second, [&](const SetOfFilters& set) {
+    return set.contains(topic) && set.at(topic)->Selects(properties);
+  });
+}
+
 void Subscriptions::Requested(const Exchange& call) {
-  if (call.code() == wire::RequestCode::kHeartBeat) return HeartbeatRequested(call);
-  const auto field = [&](std::string_view name) { return TextField(call.request, name); };
-  const bool is_pop = call.code() == wire::RequestCode::kPopMessage;
-  const bool is_pull = call.code() == wire::RequestCode::kPullMessage ||
-                       call.code() == wire::RequestCode::kLitePullMessage;
-  if (!is_pop &&
-      !(is_pull && (NumberField(call.request, "sysFlag") & wire::kPullHasSubscriptionFlag) != 0))
-    return;
-  const ParsedFilter* const filter =
-      is_pop ? parsed_.Parse(field("expType"), field("exp"))
-             : parsed_.Parse(field("expressionType"), field("subscription"));
-  if (filter != nullptr) varieties_[field("consumerGroup")].filters[field("topic")].insert(filter);
-}
-
-bool Subscriptions::HaveDiffered(const std::string& group, const std::string& topic) const {
-  const auto variety = varieties_.find(group);
-  if (variety == varieties_.end()) return false;
-  const bool is_retry = wire::IsRetryTopic(topic);
-  return (is_retry && variety->second.topic_sets.size() > 1) ||
-         std::ranges::any_of(variety->second.filters, [&](const auto& of_topic) {
-           return (is_retry || of_topic.first == topic) && of_topic.second.size() > 1;
-         });
-}
-
-void Subscriptions::HeartbeatRequested(const Exchange& call) {
+  if (call.code() != wire::RequestCode::kHeartBeat) return;
   const auto heartbeat = wire::FromJson<wire::HeartbeatData>(call.request.body);
   if (!heartbeat.has_value()) return;
   for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
-    Variety& variety = varieties_[consumer.group_name];
-    std::set<std::string> topics;
+    SetOfFilters set;
     for (const wire::SubscriptionData& one : consumer.subscription_data_set) {
       const std::string type(one.class_filter_mode ? filter::kSqlType : one.expression_type);
       int64_t& version = named_[{consumer.group_name, one.topic}][{type, one.sub_string}];
       version = std::max(version, one.sub_version);
       const ParsedFilter* const filter = parsed_.Parse(type, one.sub_string);
-      if (filter == nullptr || wire::IsRetryTopic(one.topic)) continue;
-      topics.insert(one.topic);
-      variety.filters[one.topic].insert(filter);
+      if (filter != nullptr && !wire::IsRetryTopic(one.topic)) set[one.topic] = filter;
     }
-    if (!heartbeat->without_sub) variety.topic_sets.insert(std::move(topics));
+    std::vector<SetOfFilters>& sets = sets_[consumer.group_name];
+    if (!heartbeat->without_sub && !std::ranges::contains(sets, set))
+      sets.push_back(std::move(set));
   }
 }
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -29,22 +28,19 @@ class PossibleFilters {
 class Subscriptions {
  public:
   void Requested(const Exchange& call);
-  // Whether the members of `group` have named two filters for `topic`. For a retry topic: two
-  // filters for any topic, or two sets of topics.
-  [[nodiscard]] bool HaveDiffered(const std::string& group, const std::string& topic) const;
+  // Whether the heartbeats of `group` have named two sets of filters (MEMBERS-6).
+  [[nodiscard]] bool HaveDiffered(const std::string& group) const;
+  // How many of those sets select a message of `topic`.
+  [[nodiscard]] int64_t CountSelecting(const std::string& group, const std::string& topic,
+                                       std::string_view properties) const;
   PossibleFilters OfPull(const wire::RemotingCommand& pull);
   PossibleFilters OfPop(const wire::RemotingCommand& pop);
 
  private:
-  struct Variety {
-    std::set<std::set<std::string>> topic_sets;
-    std::map<std::string, std::set<const ParsedFilter*>> filters;  // by topic
-  };
-
-  void HeartbeatRequested(const Exchange& call);
+  using SetOfFilters = std::map<std::string, const ParsedFilter*>;  // by topic
 
   ParsedFilters parsed_;
-  std::map<std::string, Variety> varieties_;  // by group
+  std::map<std::string, std::vector<SetOfFilters>> sets_;  // by group
   // By group and topic: each filter that a heartbeat has named, and its highest version.
   std::map<std::pair<std::string, std::string>,
            std::map<std::pair<std::string, std::string>, int64_t>>

@@ -134,8 +134,8 @@ bool Member::Handle(Context& ctx, const client::MessageExt& message, const Messa
   sim::Simulation& sim = scene.cluster.sim();
   const char* how = wire::IsRetryTopic(queue.topic) ? "retried" : "consumed";
   const MessageId id = CheckSameMessage(message, how, scene.oracle, protocol);
-  // ORACLE-28. Any member may get a retry (MEMBERS-11).
-  if (group.has_releases() && !wire::IsRetryTopic(queue.topic) && !HasSelected(message)) {
+  // ORACLE-28.
+  if (group.has_releases() && !HasSelected(message)) {
     // Like Apache's clients, it acknowledges a popped message whose tag only has the right hash.
     const bool may_collide = group.kind == GroupKind::kPop && !group.uses_sql &&
                              std::ranges::count(kCollidingTags, message.tags()) > 0;

@@ -97,10 +97,31 @@ void Operator::TakeStep(Context& ctx, client::ClientInstance& client, int broker
   (void)client::CreateTopic(ctx, client, cluster_.broker_at(broker).address, topic.Config());
 }
 
+namespace {
+
+// MEMBERS-8: the broker's copy in the retry queue stands for the message, as after a send-back.
+void NoteHandovers(Scene& scene) {
+  const auto may_differ = [](const GroupPlan& group) {
+    // A member may also give up one of its topics for a moment.
+    return (group.has_releases() || group.topics.size() > 1) && !group.pops();
+  };
+  if (std::ranges::none_of(scene.plan.groups, may_differ)) return;
+  for (const std::string& name : scene.cluster.NamesInLogs()) {
+    for (const GroupPlan& group : scene.plan.groups) {
+      const std::string suffix = RetryName("", group.name, 0);
+      if (!may_differ(group) || !name.ends_with(suffix)) continue;
+      scene.oracle.HandedBack(group.name, name.substr(0, name.size() - suffix.size()), -1);
+    }
+  }
+}
+
+}  // namespace
+
 Result<void> Operator::Look(Context& ctx, client::ClientInstance& client, int broker) {
   const Moment began = scene_.oracle.Now();
   RMQ_TRY(const auto committed, FetchCommitted(ctx, client, cluster_.broker_at(broker)));
   RMQ_TRY(scene_.ShowMinimums(ctx, client, broker));
+  if (!committed.empty()) NoteHandovers(scene_);
   for (const auto& [place, offset] : committed) {
     const auto& [group, queue] = place;
     // The offset may be one of the topic as it was before a deletion. When a reserve.time ends, the

@@ -1,5 +1,6 @@
 #include "harness/workloads/pop_channel.h"
 
+#include <algorithm>
 #include <map>
 
 #include "client/answer_error.h"
@@ -109,10 +110,14 @@ class RemotingChannel final : public PopChannel {
     const WallTime now = member_.client.runtime().clock().WallNow();
     const auto subscribe =
         group_.uses_sql ? client::Subscription::Where : client::Subscription::ToTags;
-    for (const std::string& topic : group_.topics) {
-      if (!member_.Subscribes(topic)) continue;
-      consumer.subscription_data_set.push_back(
-          subscribe(topic, member_.filter(), now).value().ToData());
+    for (const TopicPlan& topic : member_.scene.plan.topics) {
+      if (!std::ranges::contains(group_.topics, topic.name) || !member_.Subscribes(topic.name)) {
+        continue;
+      }
+      for (const std::string& name : NamesToRead(group_, topic)) {
+        consumer.subscription_data_set.push_back(
+            subscribe(name, member_.filter(), now).value().ToData());
+      }
     }
     wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
     request.body = Bytes::Copy(wire::ToJson(

@@ -50,7 +50,7 @@ set brokerPermission=4
 send topic=$U -> NO_PERMISSION
 reply topic=$U -> NO_PERMISSION
 send
-back -> NO_PERMISSION
+back
 litepull -> SUCCESS got=a
 set brokerPermission=2
 send topic=$U
@@ -94,13 +94,13 @@ pull expressionType=SQL92 subscription=a> -> SUBSCRIPTION_PARSE_FAILED
 check sql=a> -> SUBSCRIPTION_PARSE_FAILED
 check sql=a>1
 pull sysFlag=0 -> SUBSCRIPTION_NOT_EXIST
+offset -> QUERY_NOT_FOUND
 beat body=none -> SYSTEM_ERROR
 beat tags=A -> SUCCESS IS_SUB_CHANGE=true
 beat tags=A short=true -> SUCCESS IS_SUB_CHANGE=false
 pull sysFlag=0 subVersion=5 -> SUCCESS got=a nextBeginOffset=2
 pull sysFlag=0 subVersion=6 -> SUBSCRIPTION_NOT_LATEST
 beat tags=B version=4 -> SUCCESS IS_SUB_CHANGE=true
-offset -> QUERY_NOT_FOUND
 pull sysFlag=1 subVersion=4 commitOffset=1 -> SUCCESS got=b
 pull sysFlag=5 commitOffset=3 -> SUCCESS got=ab
 commit commitOffset=3 -> SYSTEM_ERROR
@@ -182,7 +182,7 @@ pop -> SUCCESS got=b
 acks bits=Bg== -> NO_MESSAGE
 offset -> SUCCESS offset=2
 )"},
-      {"requests that wait (BROKER-10, BROKER-15, POP-5, POP-9, POP-15, POP-28)", R"(
+      {"requests that wait (BROKER-10, BROKER-15, POP-5, POP-9, CURSOR-1, POP-28)", R"(
 topic
 group
 pull sysFlag=6 suspendTimeoutMillis=9000 held=1 -> SUCCESS got=a
@@ -221,7 +221,7 @@ send KEYS=$T UNIQ_KEY= records=1 -> SUCCESS queueOffset=6
 purge
 send KEYS=$T P=1 UNIQ_KEY=$key -> SUCCESS queueOffset=7
 )"},
-      {"priorities and starts (BROKER-20, BROKER-93, POP-4, POP-6, POP-26)", R"(
+      {"priorities and starts (BROKER-20, BROKER-93, POP-4, POP-6, CURSOR-6)", R"(
 topic attributes=+message.type=PRIORITY queues=3
 topic topic=$U
 topic topic=$U at=other

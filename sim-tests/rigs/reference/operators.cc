@@ -121,7 +121,7 @@ void Reference::RecoverCutOff() {
   for (const auto& [to, message] : std::exchange(cut_off, {})) Append(to, message);
 }
 
-// BROKER-ADMIN-15, POP-15.
+// BROKER-ADMIN-15, CURSOR-1.
 Reply Reference::ResetOffset(const CursorName& name, int64_t offset) {
   Cursor& cursor = cursors[name];
   if (cursor.pops) {

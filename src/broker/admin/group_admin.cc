@@ -306,7 +306,7 @@ Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
       topics.emplace(TakePart(list, ';'));
     }
   } else {
-    topics = header.topic.empty() ? metadata_.offsets().TopicsOf(header.consumer_group)
+    topics = header.topic.empty() ? metadata_.cursors().TopicsOf(header.consumer_group)
                                   : std::set{header.topic};
     const auto settings = metadata_.groups().FindLite(header.consumer_group);
     if (settings.has_value() && header.topic.empty()) {
@@ -329,7 +329,7 @@ Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
 Answer GroupAdmin::CountAllConsumption(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetConsumeStatsInBrokerHeader>());
   wire::ConsumeStatsList body{.broker_addr = self_.address()};
-  const ConsumerOffsets& table = metadata_.offsets();
+  const Cursors& table = metadata_.cursors();
   for (auto next = table.GroupAfter(""); next.has_value(); next = table.GroupAfter(*next)) {
     RMQ_TRY(ctx.Pace());
     const std::string& group = *next;
@@ -392,7 +392,7 @@ Answer GroupAdmin::ConsumeTimeSpan(Context& ctx, Request& request) {
       span.max_time_stamp = StoreTimeAt(ctx, store_, header.topic, queue_id, max + -1);
     }
     const QueueOffset consumed =
-        metadata_.offsets().Find(header.group, header.topic, queue_id).value_or(QueueOffset{});
+        metadata_.cursors().OffsetOf(header.group, header.topic, queue_id).value_or(QueueOffset{});
     span.consume_time_stamp = consumed.value > 0
                                   ? StoreTimeAt(ctx, store_, header.topic, queue_id, consumed + -1)
                                   : span.min_time_stamp;
@@ -407,7 +407,7 @@ Answer GroupAdmin::ConsumeTimeSpan(Context& ctx, Request& request) {
 Answer GroupAdmin::GroupsOfTopic(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryTopicConsumeByWhoRequestHeader>());
   wire::GroupList body;
-  body.group_list = metadata_.offsets().GroupsOf(header.topic);
+  body.group_list = metadata_.cursors().GroupsOf(header.topic);
   if (!header.topic.empty()) {  // BoundGroups would return those of all topics.
     for (const BoundGroup& group : BoundGroups(metadata_, header.topic)) {
       body.group_list.insert(group.name);
@@ -421,7 +421,7 @@ Answer GroupAdmin::TopicsOfGroup(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryTopicsByConsumerRequestHeader>());
   wire::TopicList body;
   body.broker_addr = self_.address();
-  body.topic_list = metadata_.offsets().TopicsOf(header.group);
+  body.topic_list = metadata_.cursors().TopicsOf(header.group);
   return request.OkWithJson(body);
 }
 
@@ -438,7 +438,7 @@ Answer GroupAdmin::SubscriptionOfGroup(Request& request) {
 }
 
 Answer GroupAdmin::AllConsumerOffsets(Context& ctx, Request& request) {
-  RMQ_TRY(OffsetsState offsets, metadata_.offsets().CopyOffsets(ctx));
+  RMQ_TRY(OffsetsState offsets, metadata_.cursors().CopyOffsets(ctx));
   return OkWithLargeJson(ctx, request, std::move(offsets));
 }
 
@@ -447,23 +447,17 @@ Answer GroupAdmin::CloneOffsets(Context& ctx, Request& request) {
   RMQ_TRY(wire::ValidateGroup(header.dest_group));
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   const OffsetsChange copy =
-      metadata_.offsets().Clone(header.src_group, header.dest_group, header.topic);
-  NoteOffsetValues(request, metadata_.offsets(), *copy.replace);
-  std::vector<LeasesToForget> replaced;
-  for (const auto& [key, offsets] : *copy.replace) {
-    replaced.push_back({.topic = std::string(TopicOfKey(key)), .group = header.dest_group});
-  }
-  if (replaced.empty()) return request.Ok();
+      metadata_.cursors().Clone(header.src_group, header.dest_group, header.topic);
+  NoteOffsetValues(request, metadata_.cursors(), *copy.replace);
+  if (copy.replace->empty()) return request.Ok();
   // The clone also removes the offsets in queues in which the source has none.
   OffsetTable replacing = *copy.replace;
   for (auto& [key, queues] : replacing) {
-    const QueueOffsets* own = metadata_.offsets().FindAll(header.dest_group, TopicOfKey(key));
-    if (own != nullptr) queues.insert(own->begin(), own->end());
+    if (const Cursors::Queues* own = metadata_.cursors().Of(key)) queues.merge(own->Offsets());
   }
   const RecoveryEntry undo = UndoOf(metadata_, header.dest_group, replacing);
-  RMQ_TRY(change.Commit(
-      ctx, {metadata_.offsets().Encode(copy), metadata_.leases().Forgetting(std::move(replaced)),
-            metadata_.recoveries().Adding(undo)}));
+  RMQ_TRY(
+      change.Commit(ctx, {metadata_.cursors().Encode(copy), metadata_.recoveries().Adding(undo)}));
   return WithUndoId(request.Ok(), undo.id);
 }
 
@@ -517,13 +511,10 @@ Answer GroupAdmin::ResetOffsets(Context& ctx, Request& request) {
   for (const auto& [queue, offset] : body.offset_table) {
     reset[OffsetKey(header.topic, header.group)][queue.queue_id] = offset;
   }
-  NoteOffsetValues(request, metadata_.offsets(), reset);
-  LeasesToForget leases{.topic = header.topic, .group = header.group};
-  if (header.queue_id >= 0) leases.queue_id = header.queue_id;
+  NoteOffsetValues(request, metadata_.cursors(), reset);
   const RecoveryEntry undo = UndoOf(metadata_, header.group, reset);
-  RMQ_TRY(change.Commit(
-      ctx, {metadata_.offsets().Encode({.reset = std::move(reset)}),
-            metadata_.leases().Forgetting({leases}), metadata_.recoveries().Adding(undo)}));
+  RMQ_TRY(change.Commit(ctx, {metadata_.cursors().Encode({.reset = std::move(reset)}),
+                              metadata_.recoveries().Adding(undo)}));
   return WithUndoId(request.OkWithJson(body), undo.id);
 }
 

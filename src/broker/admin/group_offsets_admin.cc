@@ -27,16 +27,17 @@ Answer GroupAdmin::CorrectionOffsets(Request& request) {
   }
   wire::QueryCorrectionOffsetBody body;
   std::map<int32_t, int64_t>& least = body.correction_offsets;
-  for (const auto& [group, offsets] : metadata_.offsets().OfTopic(header.topic)) {
+  for (const auto& [group, offsets] : metadata_.cursors().OfTopic(header.topic)) {
     if (left_out.contains(group)) continue;
-    for (const auto& [queue_id, offset] : *offsets) {
+    for (const auto& [queue_id, offset] : offsets->Offsets()) {
       if (store_.MinOffset(header.topic, queue_id) > QueueOffset{offset}) continue;
       int64_t& known = least.try_emplace(queue_id, offset).first->second;
       known = std::min(known, offset);
     }
   }
   for (auto& [queue_id, offset] : least) {
-    const auto compared = metadata_.offsets().Find(header.compare_group, header.topic, queue_id);
+    const auto compared =
+        metadata_.cursors().OffsetOf(header.compare_group, header.topic, queue_id);
     if (compared.has_value() && offset > compared->value) offset = INT64_MAX;
   }
   return request.OkWithJson(body);

@@ -57,11 +57,11 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
     lag.Add(uncommitted.count, labels);
     in_flight.Add(uncommitted.count - unpulled.count, labels);
     ready.Add(unpulled.count, labels);
-    const PopLeases& leases = metadata_.leases();
-    if (const std::string of_group = OffsetKey(topic, group); leases.all().contains(of_group)) {
+    const Cursors& cursors = metadata_.cursors();
+    if (const std::string of_group = OffsetKey(topic, group); cursors.popped().contains(of_group)) {
       const bool is_limited =
-          leases.pending_count() >= self_.config.pop_max_pending ||
-          leases.PendingCountOf(of_group) >= self_.config.pop_max_pending_per_group;
+          cursors.lease_count() >= self_.config.pop_max_pending ||
+          cursors.LeaseCountOf(of_group) >= self_.config.pop_max_pending_per_group;
       limited.Add(int64_t{is_limited ? 1 : 0}, labels);
     }
     if (const auto age = AgeMs(reading, topic, uncommitted)) lag_age.Add(*age, labels);
@@ -70,7 +70,7 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
   RMQ_TRY(MeasureDifferences(ctx, page));
   const Consumers consumers(metadata_);
   return ForEachInSteps(
-      ctx, metadata_.offsets().all(), [&](std::string_view key, auto& /*offsets*/) {
+      ctx, metadata_.cursors().all(), [&](std::string_view key, auto& /*offsets*/) {
         const std::string group(GroupOfKey(key));
         const wire::TopicConfig* config = metadata_.topics().Find(TopicOfKey(key));
         if (config == nullptr || group == wire::kTransGroup) return;

@@ -61,9 +61,9 @@ Answer LiteAdmin::DescribeBroker(Request& request) {
                             .lite_subscription_count = CountAsInt(
                                 static_cast<size_t>(metadata_.lite_subscriptions().count())),
                             .max_lmq_num = self_.config.max_lmq_count,
-                            .offset_table_size = CountAsInt(metadata_.offsets().all().size()),
+                            .offset_table_size = CountAsInt(metadata_.cursors().all().size()),
                             .store_type = "default"};
-  const PopLeases::All& leases = metadata_.leases().all();
+  const Cursors::PoppedTopics& leases = metadata_.cursors().popped();
   for (auto at = leases.lower_bound(wire::kLiteQueuePrefix);
        at != leases.end() && wire::IsLiteQueue(at->first); ++at) {
     ++info.order_info_count;

@@ -55,8 +55,7 @@ Answer StoreAdmin::CleanExpiredQueues(Context& ctx, Request& request) {
   };
   const Result<int> removed =
       store_.CleanExpiredQueues(ctx, in_use, [&](std::string_view topic, int32_t queue_id) {
-        metadata_.offsets().BeginAnew(topic, queue_id);
-        metadata_.leases().BeginAnew(topic, queue_id);
+        metadata_.cursors().BeginAnew(topic, queue_id);
       });
   RMQ_TRY(metadata_.FlushOffsets(ctx));
   RMQ_TRY(metadata_.Save(ctx));

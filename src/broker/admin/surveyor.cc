@@ -239,7 +239,7 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
 }
 
 void Surveyor::LookAtGroup(const std::string& name, Known<wire::SurveyedGroup>& known) {
-  const std::set<std::string> with_offsets = metadata_.offsets().OrdinaryTopicsOf(name);
+  const std::set<std::string> with_offsets = metadata_.cursors().OrdinaryTopicsOf(name);
   const wire::SubscriptionGroupConfig& settings = *metadata_.groups().Find(name);
   wire::SurveyedGroup row{.name = name,
                           .settings = wire::GroupSettings::Of(settings),
@@ -277,13 +277,10 @@ void Surveyor::LookAtGroup(const std::string& name, Known<wire::SurveyedGroup>& 
   const auto is_popped = [&](const std::string& topic) {
     if (wire::IsRetryTopic(topic))
       return false;  // Its leases may stay in use after a change to pull.
-    if (!metadata_.leases().all().contains(OffsetKey(topic, name))) return false;
-    if (online != nullptr && online->pulls.contains(topic)) return false;
-    return std::ranges::any_of(*metadata_.offsets().FindAll(name, topic), [&](const auto& queue) {
-      return metadata_.leases().InUse(name, topic, queue.first) != nullptr;
-    });
+    return metadata_.cursors().popped().contains(OffsetKey(topic, name)) &&
+           (online == nullptr || !online->pulls.contains(topic));
   };
-  if (!metadata_.leases().all().empty() && std::ranges::any_of(with_offsets, is_popped)) {
+  if (!metadata_.cursors().popped().empty() && std::ranges::any_of(with_offsets, is_popped)) {
     row.consume_type = static_cast<int32_t>(wire::ConsumeType::kPop);
   }
   work_ += kWorkOfRow * (1 + std::ssize(row.members));

@@ -72,8 +72,7 @@ std::vector<TableChange> CatalogWriter::EffectsOf(
     } else if (entry.kind == wire::kConsumerGroupEntry) {
       if (purges(entry)) {
         KeepOffsetsOfGroup(metadata_, entry.name);
-        effects.push_back(metadata_.offsets().Encode({.remove_group = entry.name}));
-        effects.push_back(metadata_.leases().Forgetting({{.group = entry.name}}));
+        effects.push_back(metadata_.cursors().Encode({.remove_group = entry.name}));
       }
       if (is_deleted) groups.remove.push_back(entry.name);
       if (!is_deleted) groups.put.push_back(ValueOf<wire::SubscriptionGroupConfig>(entry));

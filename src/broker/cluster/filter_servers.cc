@@ -48,15 +48,14 @@ bool FilterServers::MustNotServe(std::string_view topic) const {
              return known.second.has_class_filter_mode;
            });
   };
-  const auto differs = [&](const auto& group) {
-    return group.second->DiffersIn(topic) && uses_filter_servers(group.second);
-  };
-  const auto is_owed = [&](const auto& row) {
-    return row.first.topic == topic &&
-           uses_filter_servers(clients_.filters().Find(row.first.group));
+  const auto differs = [&](const auto& group) { return uses_filter_servers(group.second); };
+  const auto is_shared = [&](const auto& cursor) {
+    const std::string& key = cursor.first.first;
+    return TopicOfKey(key) == topic &&
+           uses_filter_servers(clients_.filters().Find(GroupOfKey(key)));
   };
   return rewinder_.Watches(topic) || std::ranges::any_of(clients_.filters().differing(), differs) ||
-         std::ranges::any_of(owed_.rows(), is_owed);
+         std::ranges::any_of(cursors_.shared(), is_shared);
 }
 
 bool FilterServers::BrokerHasToServe() const {

@@ -10,7 +10,7 @@
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/tables/client_table.h"
-#include "broker/tables/owed_messages.h"
+#include "broker/tables/cursors.h"
 #include "broker/tables/rewinder.h"
 #include "broker/tables/topics.h"
 
@@ -19,8 +19,8 @@ namespace rmq::broker {
 class FilterServers {
  public:
   FilterServers(const LocalBroker& self, Topics& topics, ClientTable& clients,
-                const OwedMessages& owed, Rewinder& rewinder)
-      : self_(self), topics_(topics), clients_(clients), owed_(owed), rewinder_(rewinder) {}
+                const Cursors& cursors, Rewinder& rewinder)
+      : self_(self), topics_(topics), clients_(clients), cursors_(cursors), rewinder_(rewinder) {}
 
   Answer Register(Request& request);  // REGISTER_FILTER_SERVER, 301
   void ConnectionClosed(const remoting::Connection& connection);
@@ -42,7 +42,7 @@ class FilterServers {
   const LocalBroker& self_;
   Topics& topics_;
   ClientTable& clients_;
-  const OwedMessages& owed_;
+  const Cursors& cursors_;
   Rewinder& rewinder_;
   std::map<std::string, Server> servers_;  // by address
   std::vector<std::string> listed_;

@@ -23,7 +23,7 @@ class JavaTables {
     const std::array<std::pair<RequestCode, StateMachine*>, 3> tables = {
         {{RequestCode::kGetAllTopicConfig, &metadata_.topics()},
          {RequestCode::kGetAllSubscriptionGroupConfig, &metadata_.groups()},
-         {RequestCode::kGetAllConsumerOffset, &metadata_.offsets()}}};
+         {RequestCode::kGetAllConsumerOffset, &metadata_.cursors()}}};
     for (const auto& [code, table] : tables) {
       RMQ_TRY(const Bytes json, Ask(ctx, code));
       if (json.text() == taken_[code]) continue;

@@ -22,7 +22,7 @@ class OtherGroups {
 
   // Waits for a second. It fails if a later call may do better. Other refusals are returned without
   // their fields and body, and a response that this broker must not act on as NO_PERMISSION.
-  // REQUIRES: the request changes nothing, because it may be sent twice.
+  // REQUIRES: it does no harm if the request is sent twice.
   Result<wire::RemotingCommand> Call(Context& ctx, const std::string& address,
                                      const wire::RemotingCommand& request);
 

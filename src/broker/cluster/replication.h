@@ -118,10 +118,10 @@ class Replication final : private ha::Host {
   void Committed() override { metadata_.log().Wake(); }
   Result<void> ApplyCommitted(Context& ctx) override { return metadata_.log().ApplyCommitted(ctx); }
   Bytes UnloggedOffsets() const override {
-    return Bytes::Copy(metadata_.offsets().UnloggedToJson());
+    return Bytes::Copy(metadata_.cursors().UnloggedToJson());
   }
   Result<void> TakeUnloggedOffsets(std::string_view offsets) override {
-    return metadata_.owed().RaiseOffsetsToThoseOfSlave(offsets);
+    return metadata_.cursors().RaiseToUnlogged(offsets);
   }
   void FollowJavaTables(Context& ctx, const ha::Member& master) override;
   Result<void> LogWillBeCut(Context& ctx) override { return metadata_.LogWillBeCut(ctx); }

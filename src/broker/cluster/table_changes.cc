@@ -52,8 +52,7 @@ Result<void> OperatorChange::DeleteTopic(Context& ctx, const std::string& topic,
   }
   topics.BeginDeletion(topic);
   beside.push_back(topics.Encode({.remove = {topic}}));
-  beside.push_back(metadata.offsets().Encode({.remove_topic = topic}));
-  beside.push_back(metadata.leases().Forgetting({{.topic = topic}}));
+  beside.push_back(metadata.cursors().Encode({.remove_topic = topic}));
   // LITE-9: its lite topics are hidden at once, and expire later.
   if (!owner_.store_.LightQueues(wire::LiteQueueName(topic, ""), "", 1).empty()) {
     beside.push_back(metadata.floors().Encode({.topics = {topic}}));

@@ -307,7 +307,8 @@ void AddConsumeKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("accessMessageInMemoryMaxRatio", c.access_message_in_memory_max_ratio,
              c.followers.store_limits,
              {"A message is recent, and assumed to be in the page cache, while the CommitLog "
-              "written after it is smaller than this share of the machine's memory.",
+              "written after it is smaller than this share of the machine's memory. With 0, a new "
+              "consumer group that asks for the last offset gets no earlier message.",
               "%"},
              {.min = 0, .max = 100});
   schema.Add("enablePropertyFilter", c.enable_property_filter, kLive,
@@ -377,11 +378,6 @@ void AddMemberKeys(ConfigSchema& schema, BrokerConfig& c) {
               "message waits for a filter that has not been used for this long.",
               "ms"},
              {.min = 1000, .max = kOneWeekMs});
-  schema.Add("maxOwedMessages", c.max_owed_messages, kLive,
-             "The most messages that may wait for another member of a pulling consumer group. One "
-             "queue may have a tenth of them. Further ones become dead letters. Each takes about "
-             "50 bytes of memory.",
-             {.min = 1});
 }
 
 void AddLiteKeys(ConfigSchema& schema, BrokerConfig& c) {

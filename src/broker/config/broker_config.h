@@ -76,7 +76,6 @@ struct BrokerConfig {
   // Members that differ. These keys are ours.
   int64_t subscription_grace_ms = 60'000;    // subscriptionGraceMillis
   int64_t max_wait_for_member_ms = 600'000;  // maxWaitForMemberMillis
-  int64_t max_owed_messages = 1'000'000;     // maxOwedMessages
 
   // POP
   std::string default_message_request_mode = "PULL";

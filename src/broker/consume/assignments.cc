@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/members/member_rules.h"
 #include "wire/assignment.h"
 #include "wire/name_rules.h"
 #include "wire/pop_headers.h"
@@ -70,9 +71,13 @@ Answer Assignments::QueryAssignment(Context& ctx, Request& request) {
   if (shares) {
     if (!group->members.contains(query.client_id)) return request.OkWithJson(answer);
     const auto divide = query.strategy_name == "AVG" ? wire::QueuesAveragely : wire::QueuesByCircle;
-    queues = mode.mode == "POP" ? QueuesToPop(query.client_id, std::move(queues),
-                                              group->MemberIds(), mode.pop_share_queue_num, divide)
-                                : divide(query.client_id, queues, group->MemberIds());
+    queues =
+        mode.mode == "POP"
+            ? QueuesToPop(query.client_id, std::move(queues), group->MemberIds(),
+                          mode.pop_share_queue_num, divide)
+            : divide(query.client_id, queues,
+                     MembersToDivideAmong(metadata_, query.consumer_group, *group,
+                                          group->FindMember(query.client_id)->connection->id()));
   }
   for (MessageQueue& queue : queues) answer.assignments->push_back({std::move(queue), mode.mode});
   return request.OkWithJson(answer);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "broker/members/member_rules.h"
 #include "wire/client_bodies.h"
 #include "wire/client_headers.h"
 #include "wire/filter_server_headers.h"
@@ -107,6 +108,11 @@ bool ClientProcessor::RegisterConsumer(const ClientChannel& channel,
   if (!heartbeat.without_sub) {
     metadata_.subscriptions().Record(consumer.group_name, has_new_version);
   }
+  if (consumer.message_model != wire::MessageModel::kBroadcasting) {
+    for (const wire::SubscriptionData& subscription : consumer.subscription_data_set) {
+      starts_.NoteSubscription(consumer.group_name, subscription.topic);
+    }
+  }
   return is_new;
 }
 
@@ -138,7 +144,8 @@ Answer ClientProcessor::ListConsumers(Request& request) {
                           fmt::format("no consumer for this group, {}", header->consumer_group));
   }
   wire::GetConsumerListByGroupResponseBody body;
-  body.consumer_id_list = group->MemberIds();
+  body.consumer_id_list =
+      MembersToDivideAmong(metadata_, header->consumer_group, *group, request.connection()->id());
   return request.OkWithJson(body);
 }
 

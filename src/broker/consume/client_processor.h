@@ -8,6 +8,7 @@
 #include "broker/cluster/table_changes.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
+#include "broker/consume/cursor_starts.h"
 #include "broker/consume/selectors.h"
 #include "broker/guard/guard.h"
 #include "broker/tables/metadata.h"
@@ -18,13 +19,14 @@ namespace rmq::broker {
 class ClientProcessor {
  public:
   ClientProcessor(const LocalBroker& self, Metadata& metadata, TableChanges& changes,
-                  Replication& replication, FilterServers& filter_servers, Guard& guard,
-                  remoting::Dispatcher& dispatcher)
+                  Replication& replication, FilterServers& filter_servers, CursorStarts& starts,
+                  Guard& guard, remoting::Dispatcher& dispatcher)
       : self_(self),
         metadata_(metadata),
         changes_(changes),
         replication_(replication),
         filter_servers_(filter_servers),
+        starts_(starts),
         guard_(guard),
         dispatcher_(dispatcher) {}
 
@@ -46,6 +48,7 @@ class ClientProcessor {
   TableChanges& changes_;
   Replication& replication_;
   FilterServers& filter_servers_;
+  CursorStarts& starts_;
   Guard& guard_;
   remoting::Dispatcher& dispatcher_;
   Selectors selectors_;

@@ -205,8 +205,8 @@ SIM_TEST(Members, OfSeveralLargeGroupsAreAllTold) {
   EXPECT_THAT(told, ElementsAre("G", "H"));
 }
 
-// BROKER-31, BROKER-32: other tags of a topic leave its queues where they are.
-SIM_TEST(Members, AreToldWhenAnotherSubscribesToAnotherTopic) {
+// BROKER-31, BROKER-32, MEMBERS-6.
+SIM_TEST(Members, AreToldWhenAnotherChangesItsFilters) {
   TestBroker broker(sim);
   TestClient one(ctx, sim);
   TestClient two(ctx, sim);
@@ -223,7 +223,7 @@ SIM_TEST(Members, AreToldWhenAnotherSubscribesToAnotherTopic) {
     return std::pair(answer.ext_fields.Find("IS_SUB_CHANGE") == "true", was_told);
   };
   wire::HeartbeatData heartbeat = ConsumerHeartbeat("two", "G", "T", "blue", 2);
-  EXPECT_EQ(news(heartbeat), std::pair(true, false));
+  EXPECT_EQ(news(heartbeat), std::pair(true, true));
   EXPECT_EQ(news(heartbeat), std::pair(false, false));
   EXPECT_EQ(news(ConsumerHeartbeat("two", "G", "T", "blue", 3)), std::pair(false, false));
   heartbeat = ConsumerHeartbeat("two", "G", "T", "blue", 3);

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "base/sim_assert.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -30,12 +29,28 @@ const ConsumerGroup::Pull* OwnPullElsewhere(const ConsumerGroup& group, const Qu
   return is_own ? &pull->second : nullptr;
 }
 
+std::string LostRemark(QueueOffset from) {
+  return fmt::format("offset {} is of messages that were lost with the broker's last stop",
+                     from.value);
+}
+
 }  // namespace
 
+// MEMBERS-7.
+int64_t ConsumerPositions::PositionOf(const QueueReader& reader, const Cursor& cursor) const {
+  if (cursor.shares() == nullptr) return cursor.offset();
+  const auto in_set = shared_.ReaderOver({OffsetKey(reader.topic, reader.group), reader.queue_id},
+                                         reader.connection);
+  const Share* share = in_set.has_value() ? cursor.shares()->Find(in_set->set) : nullptr;
+  return share == nullptr ? cursor.offset() : share->position;
+}
+
 // BROKER-113.
-std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& reader) const {
-  const auto committed = offsets_.Find(reader.group, reader.topic, reader.queue_id);
-  if (!MayTakeBack(reader.topic)) return committed;
+std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& reader,
+                                                            const Cursor* cursor) const {
+  std::optional<QueueOffset> committed;
+  if (cursor != nullptr && cursor->state() != Cursor::State::kProvisional)
+    committed = QueueOffset{PositionOf(reader, *cursor)};
   const ConsumerGroup* group = clients_.FindConsumers(reader.group);
   const ConsumerGroup::Pull* pull = group == nullptr ? nullptr : OwnPullElsewhere(*group, reader);
   if (pull == nullptr) return committed;
@@ -45,12 +60,53 @@ std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& r
   return std::max(read, committed.value_or(read));
 }
 
+// BROKER-52: the group, or in broadcasting the member.
+std::string ConsumerPositions::NameOf(const QueueReader& reader,
+                                      const remoting::Connection& connection) const {
+  const ConsumerGroup* group = clients_.FindSubscribers(reader.group);
+  if (group == nullptr || group->message_model != wire::MessageModel::kBroadcasting) {
+    return std::string(reader.group);
+  }
+  return fmt::format("{}@{}", reader.group, connection.peer().ToString());
+}
+
+// CURSOR-7: whether the reader can only have got `offset` from a log that went further than this.
+bool ConsumerPositions::IsFromBeforeTheStart(const QueueReader& reader, const Cursor* cursor,
+                                             int64_t offset) const {
+  if (cursor == nullptr || offset <= cursor->notes().end_at_start ||
+      offset <= PositionOf(reader, *cursor) || !log_.is_master() ||
+      self_.runtime.clock().Now() >= watched_until_) {
+    return false;
+  }
+  const ConsumerGroup* group = clients_.FindSubscribers(reader.group);
+  if (group == nullptr || group->message_model == wire::MessageModel::kBroadcasting) return false;
+  const ClientChannel* member = clients_.FindMemberOver(reader.group, reader.connection);
+  const bool can_seek = member == nullptr || member->consume_type == wire::ConsumeType::kActively;
+  return !can_seek || !seeking_.contains(reader.connection);
+}
+
+void ConsumerPositions::NoteSeek(uint64_t connection) {
+  if (self_.runtime.clock().Now() < watched_until_) {
+    seeking_.insert(connection);
+  } else {
+    seeking_.clear();
+  }
+}
+
+void ConsumerPositions::OnMove(UniqueFunction<void(std::string_view, int32_t)> moved) {
+  if (!moved) return cursors_.OnMove(nullptr);
+  cursors_.OnMove([this, moved = std::move(moved)](const Cursors::QueueKey& queue) mutable {
+    shared_.Moved(queue);
+    moved(TopicOfKey(queue.first), queue.second);
+  });
+}
+
 // A commit beyond the end of the queue would skip messages to come (museum M03).
 Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset,
                                        bool by_operator) {
   const auto& [connection, group, topic, queue_id, is_operator] = reader;
-  const Tick now = clock_.Now();
-  if (offsets_.IgnoresCommits(group, topic, queue_id, by_operator, now)) return {};
+  const Cursor* cursor = cursors_.Find(group, topic, queue_id);
+  if (cursor != nullptr && cursors_.IgnoresCommits(*cursor, by_operator)) return {};
   const int64_t max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{}).value;
   // Any name is that of a light queue: offsets for all of them would fill the memory.
   if (max == 0 && offset == 0 && wire::IsLmq(topic)) return {};
@@ -59,36 +115,93 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
                 fmt::format("offset {} of {} queue {} is outside of 0 to {}", offset, topic,
                             queue_id, max));
   }
-  QueueOffset trusted = rewinder_.Trusted(group, connection, topic, queue_id, QueueOffset{offset},
-                                          KnownProgress(reader));
-  // A member whose heartbeat has not come yet looks like an operator, too.
-  if (is_operator || (by_operator && clients_.filters().Find(group) == nullptr)) {
-    owed_.ForgetProgress(topic, queue_id);
-  } else if (!owed_.is_unused()) {
-    trusted = owed_.HoldBack(
-        {std::string(group), std::string(topic), queue_id},
-        IdentityOfReader(clients_.FindMemberOver(group, connection), connection, topic), trusted);
+  if (!is_operator && IsFromBeforeTheStart(reader, cursor, offset)) return {};
+  QueueOffset trusted{offset};
+  if (MayTakeBack(topic)) {
+    trusted = rewinder_.Trusted(group, connection, topic, queue_id, trusted,
+                                KnownProgress(reader, cursor));
   }
+  const bool has_shares = cursor != nullptr && cursor->shares() != nullptr;
   // The master would not take it, so it would stay here until a promotion or a recovery.
-  if (!log_.is_master() && offsets_.Find(group, topic, queue_id) > trusted) {
+  if (!log_.is_master() && cursor != nullptr && (has_shares || cursor->offset() > trusted.value)) {
     RMQ_REACHED("broker: a replica ignores a commit below its offset");
     return {};
   }
-  RMQ_SIM_ASSERT(is_operator || !owed_.is_unused() || trusted.value <= offset);
-  offsets_.Commit(group, topic, queue_id, trusted);
+  // A member whose heartbeat has not come yet looks like an operator, too.
+  const bool may_differ = has_shares || clients_.filters().FindDiffering(group) != nullptr;
+  if (is_operator || (by_operator && !may_differ)) {
+    cursors_.MoveTo(group, topic, queue_id, trusted);
+  } else if (!may_differ ||
+             !shared_.TakeCommit({OffsetKey(topic, group), queue_id}, connection, trusted.value)) {
+    cursors_.Commit(group, topic, queue_id, trusted);
+  }
   return {};
 }
 
-std::optional<QueueOffset> ConsumerPositions::FollowReset(const QueueReader& reader,
-                                                          QueueOffset from) {
-  return offsets_.FollowReset(reader.group, reader.topic, reader.queue_id, from, clock_.Now());
+std::optional<ConsumerPositions::Move> ConsumerPositions::Admit(
+    const QueueReader& reader, const remoting::Connection& connection, QueueOffset from) {
+  const auto& [number, group, topic, queue_id, is_operator] = reader;
+  const Cursor* cursor = cursors_.Find(group, topic, queue_id);
+  // BROKER-ADMIN-15.
+  if (cursor != nullptr && cursor->state() == Cursor::State::kReset) {
+    const std::optional<QueueOffset> to = cursors_.FollowReset(group, topic, queue_id, from);
+    if (to.has_value()) return Move{*to, "OFFSET_RESET"};
+  }
+  // BROKER-52. Apache's tools only look, and have read nothing.
+  if (MayTakeBack(topic) && group != kToolsConsumerGroup) {
+    const std::optional<QueueOffset> end = rewinder_.TakeBack(
+        NameOf(reader, connection), number, topic, queue_id, from, KnownProgress(reader, cursor));
+    if (end.has_value()) {
+      RMQ_REACHED("broker: a reader is sent back to what survived");
+      return Move{*end, LostRemark(from)};
+    }
+  }
+  return cursor == nullptr || !log_.is_master() ? std::nullopt
+                                                : AdmitAtCursor(reader, *cursor, from);
 }
 
-std::optional<QueueOffset> ConsumerPositions::TakeBack(std::string_view name,
-                                                       const QueueReader& reader,
-                                                       QueueOffset from) {
-  return rewinder_.TakeBack(name, reader.connection, reader.topic, reader.queue_id, from,
-                            KnownProgress(reader));
+std::optional<ConsumerPositions::Move> ConsumerPositions::AdmitAtCursor(const QueueReader& reader,
+                                                                        const Cursor& cursor,
+                                                                        QueueOffset from) {
+  const auto at_least_min = [&](int64_t offset) {
+    return std::max(QueueOffset{offset},
+                    store_.MinOffset(reader.topic, reader.queue_id).value_or(QueueOffset{}));
+  };
+  Cursor::Notes& notes = cursor.notes();
+  // CURSOR-4. A consumer that was left to choose may have chosen a later end of the queue.
+  if (cursor.state() == Cursor::State::kProvisional) {
+    const QueueOffset start = std::min(from, at_least_min(cursor.offset()));
+    const bool has_chosen = notes.is_told;
+    // A tool may only look at messages under the consumer group's name.
+    const bool is_member = clients_.FindMemberOver(reader.group, reader.connection) != nullptr;
+    if (from.value < 0 || (!has_chosen && !is_member)) return std::nullopt;
+    notes.end_at_start = INT64_MAX;
+    cursors_.Commit(reader.group, reader.topic, reader.queue_id, start);
+    RMQ_SOMETIMES("broker: a new consumer goes back to its subscription",
+                  has_chosen && start < from);
+    if (has_chosen && start < from) return Move{start, "SUBSCRIBED_EARLIER"};
+    return std::nullopt;
+  }
+  if (IsFromBeforeTheStart(reader, &cursor, from.value)) {
+    const QueueOffset to = at_least_min(std::max(notes.end_at_start, PositionOf(reader, cursor)));
+    if (to < from) {
+      RMQ_REACHED("broker: a reader shows that the log has gone back");
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker",
+              "consumer group {} asks for offset {} of {} queue {}, which ended at {} when this "
+              "broker became the master. The store may be an older copy, so it goes on at {}",
+              reader.group, from.value, reader.topic, reader.queue_id, notes.end_at_start,
+              to.value);
+      return Move{to, LostRemark(from)};
+    }
+  }
+  notes.end_at_start = INT64_MAX;
+  return std::nullopt;
+}
+
+void ConsumerPositions::Answered(const QueueReader& reader,
+                                 const remoting::Connection& connection) {
+  if (!MayTakeBack(reader.topic)) return;
+  rewinder_.Answered(NameOf(reader, connection), reader.topic, reader.queue_id);
 }
 
 }  // namespace rmq::broker

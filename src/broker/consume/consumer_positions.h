@@ -1,19 +1,25 @@
-// ConsumerPositions decides where a consumer stands in a queue: which of its commits take effect,
-// and when it must continue at another offset, after a reset or a loss of messages. One executor.
+// ConsumerPositions decides where a consumer that pulls stands in a queue: which of its commits
+// take effect, and when it must continue at another offset, after a reset or a loss of messages.
+// Belongs to BrokerService. One executor.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
+#include "broker/common/local_broker.h"
+#include "broker/members/shared_queues.h"
 #include "broker/tables/client_table.h"
-#include "broker/tables/consumer_offsets.h"
-#include "broker/tables/owed_messages.h"
+#include "broker/tables/cursors.h"
 #include "broker/tables/rewinder.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
+
+// Apache's tools read under this name.
+inline constexpr std::string_view kToolsConsumerGroup = "TOOLS_CONSUMER";
 
 // A consumer in one queue, as a request names it.
 struct QueueReader {
@@ -26,53 +32,64 @@ struct QueueReader {
 
 class ConsumerPositions {
  public:
+  struct Move {
+    QueueOffset to;
+    std::string remark;
+  };
+
   // All outlive it.
-  ConsumerPositions(const runtime::Clock& clock, const store::MessageStore& store,
-                    const ClientTable& clients, const Proposer& log, ConsumerOffsets& offsets,
-                    OwedMessages& owed, Rewinder& rewinder)
-      : clock_(clock),
+  ConsumerPositions(const LocalBroker& self, const store::MessageStore& store,
+                    const ClientTable& clients, const Proposer& log, Cursors& cursors,
+                    SharedQueues& shared, Rewinder& rewinder)
+      : self_(self),
         store_(store),
         clients_(clients),
         log_(log),
-        offsets_(offsets),
-        owed_(owed),
-        rewinder_(rewinder) {}
+        cursors_(cursors),
+        shared_(shared),
+        rewinder_(rewinder),
+        watched_until_(self.runtime.clock().Now() + Rewinder::kWindow) {}
 
-  // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54, MEMBERS-6).
-  // kInvalidArgument if it lies outside of the queue. `by_operator`: as
-  // ConsumerOffsets::IgnoresCommits. A replica ignores a commit that would lower its offset
-  // (HA-43).
+  // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54, CURSOR-7, MEMBERS-7).
+  // kInvalidArgument if it lies outside of the queue. `by_operator`: as Cursors::IgnoresCommits. A
+  // replica ignores a commit that would lower its offset (HA-43).
   Result<void> Commit(const QueueReader& reader, int64_t offset, bool by_operator);
 
-  // BROKER-ADMIN-15: the offset to pull from instead of `from`, during a reset.
-  std::optional<QueueOffset> FollowReset(const QueueReader& reader, QueueOffset from);
-  // As ConsumerOffsets::OnReset.
-  void OnReset(UniqueFunction<void(std::string_view topic, int32_t queue_id)> reset) {
-    offsets_.OnReset(std::move(reset));
-  }
+  // Where the reader goes on: at the position of its set, or else at the cursor's offset.
+  [[nodiscard]] int64_t PositionOf(const QueueReader& reader, const Cursor& cursor) const;
 
-  // BROKER-52: the offset to pull from instead of `from`, if the reader has read messages that were
-  // lost. `name` is the group, or one member of a broadcasting group.
-  std::optional<QueueOffset> TakeBack(std::string_view name, const QueueReader& reader,
-                                      QueueOffset from);
+  // A reader pulls from `from`. Empty: it may. The first pull fixes a provisional start.
+  std::optional<Move> Admit(const QueueReader& reader, const remoting::Connection& connection,
+                            QueueOffset from);
   // A pull of that reader is answered.
-  void Answered(std::string_view name, const QueueReader& reader) {
-    rewinder_.Answered(name, reader.topic, reader.queue_id);
-  }
+  void Answered(const QueueReader& reader, const remoting::Connection& connection);
+  // A client has asked for the end of a queue or for a time, so it may seek there (CURSOR-7).
+  void NoteSeek(uint64_t connection);
+  // `moved` is called for each queue whose cursor an operator moves.
+  void OnMove(UniqueFunction<void(std::string_view topic, int32_t queue_id)> moved);
   // True while readers of `topic` may have to be taken back.
   [[nodiscard]] bool MayTakeBack(std::string_view topic) const { return rewinder_.Watches(topic); }
 
  private:
   // How far `reader` may go over a connection that has not read its queue (BROKER-53).
-  std::optional<QueueOffset> KnownProgress(const QueueReader& reader) const;
+  [[nodiscard]] std::optional<QueueOffset> KnownProgress(const QueueReader& reader,
+                                                         const Cursor* cursor) const;
+  [[nodiscard]] std::string NameOf(const QueueReader& reader,
+                                   const remoting::Connection& connection) const;
+  [[nodiscard]] bool IsFromBeforeTheStart(const QueueReader& reader, const Cursor* cursor,
+                                          int64_t offset) const;
+  std::optional<Move> AdmitAtCursor(const QueueReader& reader, const Cursor& cursor,
+                                    QueueOffset from);
 
-  const runtime::Clock& clock_;
+  const LocalBroker& self_;
   const store::MessageStore& store_;
   const ClientTable& clients_;
   const Proposer& log_;
-  ConsumerOffsets& offsets_;
-  OwedMessages& owed_;
+  Cursors& cursors_;
+  SharedQueues& shared_;
   Rewinder& rewinder_;
+  const Tick watched_until_;
+  std::set<uint64_t> seeking_;  // connections, until `watched_until_`
 };
 
 }  // namespace rmq::broker

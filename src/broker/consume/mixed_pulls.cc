@@ -7,128 +7,118 @@
 #include <ranges>
 #include <utility>
 
-#include "base/assert.h"
+#include "base/buggify.h"
 #include "base/marks.h"
-#include "broker/members/owed_rules.h"
+#include "broker/members/member_rules.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
 
 using Verdict = MemberChoice::Verdict;
+using Outcome = MixedPulls::Read::Outcome;
 
-// One queue of one group may take this part of maxOwedMessages.
-constexpr int64_t kQueuesThatFillOwedTable = 10;
-// The most JSON that an offset takes in a record.
-constexpr size_t kOwedOffsetSize = 21;
+// A reader that waits for messages pulls again within 30 s.
+constexpr minutes kUnusedWaitTimeout{2};
 
-std::string GraceNameOfWait(const GroupQueue& queue) {
-  return fmt::format("member wait {} {} {}", queue.group, queue.topic, queue.queue_id);
+std::string GraceNameOfWait(const SharedQueues::Queue& queue) {
+  return fmt::format("member wait {} {} {}", GroupOfKey(queue.first), TopicOfKey(queue.first),
+                     queue.second);
+}
+
+bool IsOwnRetryTopic(std::string_view topic, std::string_view group) {
+  return wire::IsRetryTopic(topic) && topic.substr(wire::kRetryTopicPrefix.size()) == group;
 }
 
 }  // namespace
 
-bool MixedPulls::LookUpMixed(const wire::PullMessageRequestHeader& pull,
-                             const GroupFilters* differing) const {
-  if (differing != nullptr) {
-    if (differing->broadcasts) return false;
-    if (differing->DiffersIn(pull.topic)) return true;
-    if (pull.topic == wire::RetryTopic(pull.consumer_group)) return true;
+bool MixedPulls::IsMixed(const wire::PullMessageRequestHeader& pull,
+                         const GroupFilters* differing) const {
+  if (differing != nullptr && differing->broadcasts) return false;
+  if (IsOwnRetryTopic(pull.topic, pull.consumer_group)) {
+    if (differing != nullptr) return true;
+    if (store_.MaxOffset(pull.topic, pull.queue_id) > QueueOffset{pull.queue_offset} &&
+        metadata_.clients().filters().Find(pull.consumer_group) != nullptr) {
+      return true;
+    }
+  } else if (differing != nullptr) {
+    const TopicFilters* filters = differing->Find(pull.topic);
+    if (filters != nullptr && filters->is_shared) return true;
   }
-  const GroupQueue queue{pull.consumer_group, pull.topic, pull.queue_id};
-  return owed_.Has(queue) || owed_.FindProgress(queue) != nullptr;
+  if (waits_.empty() && metadata_.cursors().shared().empty()) return false;
+  const Queue queue(OffsetKey(pull.topic, pull.consumer_group), pull.queue_id);
+  return waits_.contains(queue) || shared_.SharesOf(queue) != nullptr;
 }
 
 MixedPulls::Sorting MixedPulls::BeginSorting(const PullRequest& pull) const {
   const wire::PullMessageRequestHeader& header = pull.header;
   const ClientTable& clients = metadata_.clients();
-  const uint64_t connection = pull.request.connection()->id();
-  const ClientChannel* member = clients.FindMemberOver(header.consumer_group, connection);
-  const GroupFilters* differing = clients.filters().FindDiffering(header.consumer_group);
-  Sorting sorting{.queue = {header.consumer_group, header.topic, header.queue_id},
-                  .reader = IdentityOfReader(member, connection, header.topic),
-                  .from = header.queue_offset};
+  Sorting sorting{.queue = {OffsetKey(header.topic, header.consumer_group), header.queue_id},
+                  .connection = pull.request.connection()->id()};
+  const ClientChannel* member = clients.FindMemberOver(header.consumer_group, sorting.connection);
+  sorting.is_of_member = member != nullptr && member->subscriptions != nullptr;
+  const GroupFilters* group = clients.filters().Find(header.consumer_group);
   if (wire::IsRetryTopic(header.topic)) {
     sorting.choice = MemberChoice::ForRetries(
-        differing, member == nullptr ? nullptr : member->subscriptions.get());
+        group, sorting.is_of_member ? member->subscriptions.get() : nullptr);
     return sorting;
   }
-  const GroupFilters* group = clients.filters().Find(header.consumer_group);
   std::vector<SelectorPtr> known =
       SelectorsOf(group == nullptr ? nullptr : group->Find(header.topic));
+  SelectorPtr own;
   if (!pull.lacks_own_filter || known.empty()) {
-    sorting.selector = std::make_shared<const filter::MessageSelector>(pull.selector);
+    own = std::make_shared<const filter::MessageSelector>(pull.selector);
   }
-  sorting.choice = MemberChoice::ForTopic(sorting.selector, std::move(known));
-  const OwedProgress* progress = owed_.FindProgress(sorting.queue);
-  if (progress != nullptr && progress->wait.has_value()) {
-    sorting.choice.AlsoRead(progress->wait->filters);
+  sorting.choice = MemberChoice::ForTopic(std::move(own), std::move(known));
+  if (const auto wait = waits_.find(sorting.queue); wait != waits_.end()) {
+    sorting.choice.AlsoRead(wait->second.filters);
   }
   return sorting;
 }
 
-// Null: this pull begins a reading.
-const QueueReading* MixedPulls::ContinuedReading(const Sorting& sorting) const {
-  const OwedProgress* progress = owed_.FindProgress(sorting.queue);
-  if (progress == nullptr || !progress->reading.has_value()) return nullptr;
-  const QueueReading& reading = *progress->reading;
-  return reading.reader == sorting.reader && sorting.from >= reading.from ? &reading : nullptr;
-}
-
-// MEMBERS-7. A reader that begins elsewhere has chosen its offset, and gets all messages.
-int64_t MixedPulls::ConsumedUntil(const Sorting& sorting) const {
-  const std::optional<int64_t> furthest = owed_.FurthestCommit(sorting.queue);
-  if (!furthest.has_value()) return 0;
-  const QueueReading* reading = ContinuedReading(sorting);
-  const bool catches_up = sorting.from == owed_.OffsetOf(sorting.queue) ||
-                          sorting.from == owed_.FindProgress(sorting.queue)->rewound_to ||
-                          (reading != nullptr && reading->catches_up);
-  return catches_up ? *furthest : 0;
+// Brings the shares up to date, and finds the caller's set if there are any. False: the pull has
+// another filter than the set of its member, or its member is not known.
+bool MixedPulls::Identify(const PullRequest& pull, Sorting& sorting) {
+  sorting.reader.reset();
+  const Shares* shares = shared_.Review(sorting.queue);
+  if (shares == nullptr || !metadata_.log().is_master()) return true;
+  sorting.reader = shared_.ReaderOver(sorting.queue, sorting.connection);
+  return sorting.reader.has_value() && shares->Find(sorting.reader->set) != nullptr &&
+         (sorting.reader->set == kWholeGroup || sorting.reader->set == pull.set);
 }
 
 Result<MixedPulls::Read> MixedPulls::ReadFor(Context& ctx, const PullRequest& pull) {
   Sorting sorting = BeginSorting(pull);
-  const GroupQueue& queue = sorting.queue;
-  if (const QueueReading* reading = ContinuedReading(sorting);
-      reading != nullptr && reading->rewind_to.has_value()) {
-    // A purge or retention may have removed the owed message since.
-    const QueueOffset to =
-        std::max(QueueOffset{*reading->rewind_to},
-                 store_.MinOffset(queue.topic, queue.queue_id).value_or(QueueOffset{}));
-    if (to.value < sorting.from) {
-      RMQ_REACHED("broker: a member is sent back to an owed message");
-      OwedProgress& progress = owed_.ProgressOf(queue);
-      progress.rewound_to = to.value;
-      progress.reading.reset();
-      return Read{.rewind_to = to};
-    }
+  const Queue& queue = sorting.queue;
+  const int64_t from = pull.header.queue_offset;
+  const auto is_ahead = [&] {
+    return sorting.reader.has_value() && !shared_.Follows(queue, *sorting.reader, from);
+  };
+  if (!Identify(pull, sorting)) return Read{Outcome::kUnknownMember};
+  if (is_ahead()) {
+    RMQ_TRY(const auto back, handover_.CloseGap(ctx, queue, *sorting.reader, from));
+    if (back.has_value()) return Read{Outcome::kMoved, {.next_begin = *back}};
   }
-  sorting.consumed_until = ConsumedUntil(sorting);
-  int64_t start = sorting.from;
-  if (start < sorting.consumed_until &&
-      store_.MinOffset(queue.topic, queue.queue_id) <= QueueOffset{start}) {
-    RMQ_REACHED("broker: a member catches up with owed messages");
-    start = std::min(owed_.FirstFrom(queue, start), sorting.consumed_until);
-  }
-  // The offsets of the messages that it passes must fit into one record.
-  const auto most = static_cast<int32_t>(metadata_.log().max_change_size() / kOwedOffsetSize / 2);
   Read read;
-  RMQ_TRY(read.got, store_.Get(ctx, {.topic = queue.topic,
-                                     .queue_id = queue.queue_id,
-                                     .from = QueueOffset{start},
-                                     .max_count = std::min(pull.header.max_msg_nums, most),
+  RMQ_TRY(read.got, store_.Get(ctx, {.topic = sorting.topic(),
+                                     .queue_id = queue.second,
+                                     .from = QueueOffset{from},
+                                     .max_count = pull.header.max_msg_nums,
                                      .filter = &sorting.choice}));
-  if (start > sorting.from && read.got.status == store::GetStatus::kOffsetOverflowOne) {
-    read.got.status = store::GetStatus::kNoMatchedMessage;
-  }
+  RMQ_BUGGIFY_PAUSE(ctx, "broker: the members may change while a pull reads");
+  // The owners count as they are now, because they may have changed for what was read.
+  if (!Identify(pull, sorting) || is_ahead()) return Read{Outcome::kAgain};
   RMQ_TRY(Sort(ctx, sorting, read));
-  RMQ_TRY(RecordPassed(ctx, sorting));
-  NoteRead(sorting, read);
+  NoteWait(sorting, from, read.outcome == Outcome::kBlocked);
+  if (!sorting.reader.has_value()) return read;
+  shared_.NoteRead(queue, *sorting.reader, std::max(read.got.next_begin.value, from));
+  // MEMBERS-7: the next master must know the owners before the caller can commit past a message.
+  RMQ_TRY(metadata_.cursors().AwaitLogged(ctx, shared_.VersionOf(queue)));
   return read;
 }
 
-// Leaves in `read` what the caller gets.
-Result<void> MixedPulls::Sort(Context& ctx, Sorting& sorting, Read& read) {
+// Leaves in `read` what the caller gets. It suspends only for a reader that is in no set.
+Result<void> MixedPulls::Sort(Context& ctx, const Sorting& sorting, Read& read) {
   store::GetResult& got = read.got;
   if (got.messages.empty()) return {};
   got.total_bytes = 0;
@@ -137,7 +127,7 @@ Result<void> MixedPulls::Sort(Context& ctx, Sorting& sorting, Read& read) {
     RMQ_TRY(const Step step, StepFor(ctx, sorting, message));
     if (step == Step::kStop) {
       got.next_begin = message.queue_offset;
-      read.is_blocked = true;
+      read.outcome = Outcome::kBlocked;
       break;
     }
     if (step == Step::kPass) continue;
@@ -149,130 +139,144 @@ Result<void> MixedPulls::Sort(Context& ctx, Sorting& sorting, Read& read) {
   return {};
 }
 
-Result<MixedPulls::Step> MixedPulls::StepFor(Context& ctx, Sorting& sorting,
+Result<MixedPulls::Step> MixedPulls::StepFor(Context& ctx, const Sorting& sorting,
                                              const wire::StoredMessage& message) {
-  const GroupQueue& queue = sorting.queue;
-  const int64_t offset = message.queue_offset.value;
-  const bool is_owed = owed_.FirstFrom(queue, offset) == offset;
-  const bool is_in_consumed_part = offset < sorting.consumed_until;
-  if (is_in_consumed_part && !is_owed) return Step::kPass;
-  switch (sorting.choice.Judge(message.properties)) {
-    case Verdict::kForCaller:
-      if (is_owed) sorting.pulled.push_back(offset);
-      return Step::kDeliver;
-    case Verdict::kOwed:
-      if (is_in_consumed_part) return Step::kPass;
-      return StepForOwed(ctx, sorting, message);
-    case Verdict::kUnwanted:
-      break;
+  if (sorting.reader.has_value() && sorting.reader->set != kWholeGroup) {
+    return StepInSet(sorting, message);
   }
-  // The store has returned it because the queue has waited for a filter that is gone now.
-  const OwedProgress* progress = owed_.FindProgress(queue);
-  if (self_.role.master() && progress != nullptr && progress->wait.has_value() &&
-      offset < progress->wait->end) {
-    ReportUnselected(dropped_, queue.group, queue.topic, message.properties);
-  }
-  return Step::kPass;
-}
-
-Result<MixedPulls::Step> MixedPulls::StepForOwed(Context& ctx, Sorting& sorting,
-                                                 const wire::StoredMessage& message) {
-  const GroupQueue& queue = sorting.queue;
-  if (!self_.role.master() || !metadata_.log().is_master()) return Step::kStop;
-  if (!wire::IsRetryTopic(queue.topic) && ConsumesInOrder(metadata_, queue.group)) {
-    if (KeepsWaiting(queue, message.properties)) return Step::kStop;
-  } else {
-    const int64_t limit = self_.config.max_owed_messages;
-    const int64_t added = std::ssize(sorting.passed);
-    const int64_t offset = message.queue_offset.value;
-    const bool has_room =
-        owed_.size() + added < limit &&
-        owed_.SizeOf(queue) + added < std::max<int64_t>(limit / kQueuesThatFillOwedTable, 1);
-    if (has_room || owed_.FirstFrom(queue, offset) == offset) {
-      sorting.passed.push_back(offset);
-      return Step::kPass;
-    }
+  const Verdict verdict = sorting.choice.Judge(message.properties);
+  if (verdict == Verdict::kForCaller) return Step::kDeliver;
+  if (verdict == Verdict::kUnwanted) return StepForUnwanted(sorting, message);
+  // MEMBERS-10. A reader that has yet to be put into its set waits for that without a limit.
+  if (!metadata_.log().is_master() || ReadsInSets(metadata_, sorting.group()) ||
+      KeepsWaiting(sorting.queue, message.properties)) {
+    return Step::kStop;
   }
   RMQ_REACHED("broker: an owed message can't wait, and becomes a dead letter");
-  RMQ_TRY(retries_.DeadLetter(ctx, queue.group, message,
+  RMQ_TRY(retries_.DeadLetter(ctx, std::string(sorting.group()), message,
                               static_cast<uint32_t>(std::max(message.reconsume_times, 0))));
   return Step::kPass;
 }
 
+// MEMBERS-7.
+MixedPulls::Step MixedPulls::StepInSet(const Sorting& sorting, const wire::StoredMessage& message) {
+  const Queue& queue = sorting.queue;
+  const Shares& shares = *shared_.SharesOf(queue);
+  const auto owner = shared_.OwnerOf(queue, shares, message.queue_offset.value, message.properties);
+  if (owner.has_value() && owner != sorting.reader->set) {
+    RMQ_REACHED("broker: a pull passes a message that another set owns");
+    return Step::kPass;
+  }
+  const Verdict verdict = sorting.choice.Judge(message.properties);
+  if (verdict == Verdict::kForCaller) return Step::kDeliver;
+  if (verdict == Verdict::kUnwanted) return StepForUnwanted(sorting, message);
+  // A filter that only an earlier master has seen has no share yet.
+  const auto selects = [&](const Share& share) {
+    return shared_.Selects(queue, share, message.properties);
+  };
+  return std::ranges::any_of(shares.shares, selects) ? Step::kPass : Step::kStop;
+}
+
+// No known filter selects the message.
+MixedPulls::Step MixedPulls::StepForUnwanted(const Sorting& sorting,
+                                             const wire::StoredMessage& message) {
+  if (!wire::IsRetryTopic(sorting.topic())) {
+    // The store has returned it because the queue has waited for a filter that is gone now.
+    const auto wait = waits_.find(sorting.queue);
+    if (self_.role.master() && wait != waits_.end() &&
+        message.queue_offset.value < wait->second.end) {
+      ReportUnselected(dropped_, sorting.group(), sorting.topic(), message.properties);
+    }
+    return Step::kPass;
+  }
+  // MEMBERS-11.
+  const ClientTable& clients = metadata_.clients();
+  const GroupFilters* group = clients.filters().Find(sorting.group());
+  const std::string_view origin = OriginOf(sorting.topic(), message.properties);
+  if (group == nullptr || group->TakesAnyRetry() || origin == sorting.topic() ||
+      (group->Find(origin) == nullptr && metadata_.topics().Find(origin) == nullptr)) {
+    return Step::kDeliver;
+  }
+  const TopicFilters* known = group->Find(origin);
+  if (!self_.role.master() || !sorting.is_of_member ||
+      (known != nullptr && known->replaced_at.has_value()) ||
+      !clients.HasKeptItsTopics(sorting.group(),
+                                milliseconds(self_.config.subscription_grace_ms))) {
+    return Step::kStop;
+  }
+  ReportUnselected(dropped_, sorting.group(), origin, message.properties);
+  return Step::kPass;
+}
+
+// --- ordered consumer groups ---
+
 // MEMBERS-10. False: the queue has waited long enough.
-bool MixedPulls::KeepsWaiting(const GroupQueue& queue, std::string_view properties) {
+bool MixedPulls::KeepsWaiting(const Queue& queue, std::string_view properties) {
   const Tick now = self_.runtime.clock().Now();
   const milliseconds longest(self_.config.max_wait_for_member_ms);
-  std::optional<OrderedWait>& wait = owed_.ProgressOf(queue).wait;
-  if (!wait.has_value()) wait.emplace();
-  if (!wait->since.has_value()) {
+  OrderedWait& wait = waits_[queue];
+  if (!wait.since.has_value()) {
     // A master before this one may have begun the wait.
     const auto period = metadata_.grace_periods().Find(GraceNameOfWait(queue));
-    const bool is_resumed = period.has_value() && wait->filters.empty();
-    wait->since = is_resumed ? now + -std::max<nanoseconds>(longest - period->left, {}) : now;
+    const bool is_resumed = period.has_value() && wait.filters.empty();
+    wait.since = is_resumed ? now + -std::max<nanoseconds>(longest - period->left, {}) : now;
   }
-  const GroupFilters* group = metadata_.clients().filters().Find(queue.group);
-  std::vector<SelectorPtr> known =
-      SelectorsOf(group == nullptr ? nullptr : group->Find(queue.topic));
-  if (AnySelects(known, properties)) wait->filters = std::move(known);
-  wait->end = store_.MaxOffset(queue.topic, queue.queue_id).value_or(QueueOffset{}).value;
-  wait->is_over = now - wait->since.value_or(now) >= longest;
-  return !wait->is_over;
+  const std::string_view topic = TopicOfKey(queue.first);
+  const GroupFilters* group = metadata_.clients().filters().Find(GroupOfKey(queue.first));
+  std::vector<SelectorPtr> known = SelectorsOf(group == nullptr ? nullptr : group->Find(topic));
+  if (AnySelects(known, properties)) wait.filters = std::move(known);
+  wait.end = store_.MaxOffset(topic, queue.second).value_or(QueueOffset{}).value;
+  wait.is_over = now - wait.since.value_or(now) >= longest;
+  wait.pulled_at = now;
+  return !wait.is_over;
 }
 
-// MEMBERS-6: the next master must know them before the caller can commit past them.
-Result<void> MixedPulls::RecordPassed(Context& ctx, const Sorting& sorting) {
-  if (sorting.passed.empty()) return {};
-  RMQ_REACHED("broker: a pull passes messages that are owed to another member");
-  MetadataLog& log = metadata_.log();
-  if (!log.is_master()) return Fail(ErrorCode::kUnavailable, "this broker is no master any more");
-  RMQ_TRY(log.CheckRoom());
-  const OwedChange change{.add = {{.queue = sorting.queue, .offsets = sorting.passed}}};
-  return MetadataLog::Await(ctx, log.Begin({owed_.Encode(change)}, Flush::kAsMessages));
+void MixedPulls::NoteWait(const Sorting& sorting, int64_t from, bool is_blocked) {
+  const auto found = waits_.find(sorting.queue);
+  if (found == waits_.end()) return;
+  OrderedWait& wait = found->second;
+  const bool continues = std::exchange(wait.connection, sorting.connection) == sorting.connection;
+  wait.pulled_at = self_.runtime.clock().Now();
+  NoteBlocked(sorting.queue, is_blocked);
+  if (is_blocked) return;
+  // A member that needs dead letters to go on must not make the queue wait again.
+  if (!wait.is_over || !continues) wait.since.reset();
+  if (!wait.since.has_value() && from >= wait.end) waits_.erase(found);
 }
 
-void MixedPulls::NoteRead(const Sorting& sorting, const Read& read) {
-  if (!owed_.Has(sorting.queue) && owed_.FindProgress(sorting.queue) == nullptr) return;
-  const bool continues = ContinuedReading(sorting) != nullptr;
-  OwedProgress& progress = owed_.ProgressOf(sorting.queue);
-  if (!continues) progress.examined_until = 0;
-  QueueReading& reading = continues && progress.reading.has_value()
-                              ? *progress.reading
-                              : progress.reading.emplace(sorting.reader);
-  reading.from = sorting.from;
-  reading.next = read.got.next_begin.value;
-  reading.pulled_at = self_.runtime.clock().Now();
-  reading.selector = sorting.selector;
-  reading.catches_up |= sorting.from < sorting.consumed_until;
-  // A reader that asks for an offset again has discarded what it got from there on.
-  reading.pulled.erase(reading.pulled.lower_bound(sorting.from), reading.pulled.end());
-  reading.pulled.insert(sorting.pulled.begin(), sorting.pulled.end());
-  progress.rewound_to.reset();
-  progress.is_blocked = read.is_blocked;
-  if (progress.wait.has_value() && !read.is_blocked) {
-    OrderedWait& wait = *progress.wait;
-    // A member that needs dead letters to go on must not make the queue wait again.
-    if (!wait.is_over || !continues) wait.since.reset();
-    if (!wait.since.has_value() && sorting.from >= wait.end) progress.wait.reset();
+void MixedPulls::NoteBlocked(const Queue& queue, bool is_blocked) {
+  MemberFilters::BlockedQueues& blocked = metadata_.clients().filters().blocked_queues();
+  MemberFilters::BlockedQueues::value_type entry(GroupOfKey(queue.first), TopicOfKey(queue.first),
+                                                 queue.second);
+  if (is_blocked) {
+    blocked.insert(std::move(entry));
+  } else {
+    blocked.erase(entry);
   }
-  if (owed_.Has(sorting.queue)) owed_.NoteChange();
+}
+
+void MixedPulls::ForgetUnusedWaits() {
+  std::erase_if(waits_, [&](const auto& wait) {
+    const bool is_unused = self_.runtime.clock().Now() - wait.second.pulled_at > kUnusedWaitTimeout;
+    if (is_unused) NoteBlocked(wait.first, /*is_blocked=*/false);
+    return is_unused;
+  });
 }
 
 void MixedPulls::FiltersChanged(std::string_view group, std::string_view topic) {
-  OwedMessages::Progresses& all = owed_.progresses();
-  const GroupQueue first{std::string(group), std::string(topic), INT32_MIN};
-  for (auto& [queue, progress] : std::ranges::subrange(all.lower_bound(first), all.end())) {
-    if (queue.group != group || queue.topic != topic) break;
-    if (progress.wait.has_value()) progress.wait->since.reset();
+  const std::string key = OffsetKey(topic, group);
+  for (auto at = waits_.lower_bound({key, INT32_MIN}); at != waits_.end() && at->first.first == key;
+       ++at) {
+    at->second.since.reset();
   }
 }
 
 void MixedPulls::ListGracePeriods(GracePeriods::List& list) const {
   const Tick now = self_.runtime.clock().Now();
-  for (const auto& [queue, progress] : owed_.progresses()) {
-    if (!progress.wait.has_value() || !progress.wait->since.has_value()) continue;
-    list.Add(GraceNameOfWait(queue), {.left = milliseconds(self_.config.max_wait_for_member_ms) -
-                                              (now - progress.wait->since.value_or(now))});
+  for (const auto& [queue, wait] : waits_) {
+    if (!wait.since.has_value()) continue;
+    list.Add(GraceNameOfWait(queue),
+             {.left = milliseconds(self_.config.max_wait_for_member_ms) - (now - *wait.since)});
   }
 }
 

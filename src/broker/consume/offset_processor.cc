@@ -22,10 +22,7 @@ namespace {
 
 constexpr seconds kQueueReadTimeout{3};  // clients wait 5 s
 
-Answer AnswerNewGroup(const Request& request, std::optional<QueueOffset> start) {
-  if (start.has_value()) {
-    return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = start->value});
-  }
+Answer RefuseAsNewGroup(const Request& request) {
   RMQ_REACHED("broker: a group has no offset to begin with");
   return request.Refuse(ResponseCode::kQueryNotFound,
                         "Not found, maybe this group consumer boot first");
@@ -33,77 +30,54 @@ Answer AnswerNewGroup(const Request& request, std::optional<QueueOffset> start) 
 
 }  // namespace
 
-// BROKER-20: a group without an offset starts at 0 only where that is not far behind; else the
-// client decides by its consumeFromWhere.
+// BROKER-20.
 Answer OffsetProcessor::QueryConsumerOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryConsumerOffsetRequestHeader>());
-  if (request.command().ext_fields.Find(wire::kInspectField) == kInspectStart) {
-    return starts_.Inspect(request, header.consumer_group, header.topic);
+  const auto inspection = request.command().ext_fields.Find(wire::kInspectField);
+  if (inspection == kInspectStart) {
+    return starts_.AnswerHasBegun(request, header.consumer_group, header.topic);
   }
-  const auto committed =
-      metadata_.offsets().Find(header.consumer_group, header.topic, header.queue_id);
-  if (committed.has_value()) {
-    return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = committed->value});
+  const bool is_of_broker = inspection == kInspectBegin;
+  if (!starts_.LacksStart(header.consumer_group, header.topic) ||
+      (!is_of_broker && !header.set_zero_if_not_found.value_or(true))) {
+    return AnswerOffset(request, header);
   }
-  if (!header.set_zero_if_not_found.value_or(true)) return AnswerNewGroup(request, std::nullopt);
-  starts_.NoteStart(header.consumer_group, header.topic);
-  const int64_t min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value;
-  if (min == 0 && store_.InMemory(store_.MinCommitLogOffset()) &&
-      !RMQ_BUGGIFY("broker: the start of a new consumer group is read from its queue")) {
-    return AnswerNewGroup(request, QueueOffset{0});
-  }
-  return dispatcher_.InFiber(std::move(request), kQueueReadTimeout,
-                             [this, header](Context& ctx, Request& own) -> Answer {
-                               const auto start = StartWithoutOffset(ctx, header);
-                               if (!start.has_value()) return RefuseFor(own, start.error());
-                               return AnswerNewGroup(own, *start);
-                             });
+  return dispatcher_.InFiber(
+      std::move(request), kQueueReadTimeout,
+      [this, header, is_of_broker](Context& ctx, Request& own) -> Answer {
+        const Result<void> begun =
+            is_of_broker ? starts_.BeginProvisionally(ctx, header.consumer_group, header.topic)
+                         : starts_.Begin(ctx, header.consumer_group, header.topic);
+        return begun.has_value() ? AnswerOffset(own, header) : RefuseFor(own, begun.error());
+      });
 }
 
-// Empty: the client decides.
-Result<std::optional<QueueOffset>> OffsetProcessor::StartWithoutOffset(
-    Context& ctx, const wire::QueryConsumerOffsetRequestHeader& header) {
-  const QueueOffset min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{});
-  if (min.value == 0) {
-    const auto first = store_.UnitAt(ctx, header.topic, header.queue_id, min);
-    if (!first.has_value() && first.error().code() != ErrorCode::kNotFound) {
-      return Fail(first.error());
-    }
-    if (!first.has_value() || store_.InMemory(first->offset)) return min;
+// CURSOR-4. After QUERY_NOT_FOUND the client chooses by its consumeFromWhere.
+Answer OffsetProcessor::AnswerOffset(const Request& request,
+                                     const wire::QueryConsumerOffsetRequestHeader& header) {
+  const auto& [group, topic, queue_id, may_be_start] = header;
+  const Cursor* cursor = metadata_.cursors().Find(group, topic, queue_id);
+  const CursorStarts::Start start = starts_.StartOf(group, topic, queue_id);
+  if (!may_be_start.value_or(true) && (cursor == nullptr || start.is_open)) {
+    return RefuseAsNewGroup(request);
   }
-  if (store_.MaxOffset(header.topic, header.queue_id) <= min) return std::nullopt;
-  // POP-26.
-  RMQ_TRY(const auto start, starts_.FetchStart(ctx, header.consumer_group, header.topic));
-  if (!start.has_value()) return std::nullopt;
-  RMQ_TRY(const bool is_owed, starts_.IsAllAfter(ctx, header.topic, header.queue_id, *start));
-  return is_owed ? std::optional(min) : std::nullopt;
-}
-
-Result<void> OffsetProcessor::BeginInAllQueues(Context& ctx, const std::string& group,
-                                               const std::string& topic) {
-  const auto lacks_offset = [&](int32_t queue_id) {
-    const wire::TopicConfig* config = metadata_.topics().Find(topic);
-    return config != nullptr && queue_id < metadata_.topics().ReadableQueueCount(*config) &&
-           metadata_.log().is_master() && metadata_.groups().FindAdmitted(group) != nullptr &&
-           !metadata_.offsets().Find(group, topic, queue_id).has_value();
+  const uint64_t connection = request.connection()->id();
+  const auto answer = [&](int64_t offset) {
+    return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = offset});
   };
-  const wire::TopicConfig* config = metadata_.topics().Find(topic);
-  const int32_t count = config == nullptr ? 0 : metadata_.topics().ReadableQueueCount(*config);
-  for (int32_t queue_id = 0; queue_id < count; ++queue_id) {
-    if (!lacks_offset(queue_id)) continue;
-    starts_.NoteStart(group, topic);
-    const QueueOffset end = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
-    RMQ_TRY(
-        const auto start,
-        StartWithoutOffset(ctx, {.consumer_group = group, .topic = topic, .queue_id = queue_id}));
-    RMQ_BUGGIFY_PAUSE(ctx, "broker: a queue that no member reads gets its offset late");
-    // The topic may have been deleted and made again during the reads.
-    if (!lacks_offset(queue_id) || store_.MaxOffset(topic, queue_id).value_or(QueueOffset{}) < end)
-      continue;
-    RMQ_REACHED("broker: a queue that no member reads gets an offset");
-    metadata_.offsets().Commit(group, topic, queue_id, start.value_or(end));
+  if (!start.is_open) {
+    if (cursor == nullptr) return answer(start.at.value);
+    return answer(positions_.PositionOf({connection, group, topic, queue_id}, *cursor));
   }
-  return {};
+  const ClientChannel* member = metadata_.clients().FindMemberOver(group, connection);
+  // Only push consumers say truly where they begin.
+  const bool wants_last = member != nullptr &&
+                          member->consume_type != wire::ConsumeType::kActively &&
+                          member->consume_from_where == wire::ConsumeFromWhere::kLastOffset;
+  const bool is_young = start.at.value == 0;
+  if (member == nullptr || cursor == nullptr ? is_young : wants_last) return answer(start.at.value);
+  if (cursor != nullptr) cursor->notes().is_told = true;
+  return RefuseAsNewGroup(request);
 }
 
 Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
@@ -139,7 +113,7 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
       .queue_id = header.queue_id,
       .is_operator = request.command().ext_fields.Find(wire::kByOperatorField).has_value()};
   if (reader.is_operator) {
-    NoteOffsetValues(request, metadata_.offsets(),
+    NoteOffsetValues(request, metadata_.cursors(),
                      {{OffsetKey(header.topic, header.consumer_group),
                        {{header.queue_id, header.commit_offset}}}});
   }
@@ -152,15 +126,13 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
     RMQ_REACHED("broker: a commit outside of its queue");
     return request.Refuse(ResponseCode::kSystemError, committed.error().message());
   }
-  if (by_operator) {
-    metadata_.leases().FollowCommit(header.consumer_group, header.topic, header.queue_id);
-  }
   if (!keeps_undo) return request.Ok();
   return WithUndoId(request.Ok(), operator_commits_.Keep(reader, replaced, request.arrived()));
 }
 
 Answer OffsetProcessor::GetMaxOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetMaxOffsetRequestHeader>());
+  positions_.NoteSeek(request.connection()->id());
   if (store::IsAllCommitted(store_) &&
       !RMQ_BUGGIFY("broker: the end of a queue is found in a fiber")) {
     const QueueOffset max = store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{});
@@ -183,6 +155,7 @@ Answer OffsetProcessor::GetMinOffset(Request& request) {
 
 Answer OffsetProcessor::SearchOffset(Context& ctx, Request& request) {
   RMQ_TRY(auto header, request.Decode<wire::SearchOffsetRequestHeader>());
+  positions_.NoteSeek(request.connection()->id());
   if (!header.lite_topic.empty()) {
     header.topic = wire::LiteQueueName(header.topic, header.lite_topic);
     header.queue_id = 0;

@@ -2,9 +2,9 @@
 // time (29), earliest store time (32). Rules: spec/wire/broker.md.
 #pragma once
 
-#include "broker/cluster/group_starts.h"
 #include "broker/common/answers.h"
 #include "broker/consume/consumer_positions.h"
+#include "broker/consume/cursor_starts.h"
 #include "broker/consume/operator_commits.h"
 #include "broker/tables/metadata.h"
 #include "remoting/dispatcher.h"
@@ -16,7 +16,7 @@ namespace rmq::broker {
 class OffsetProcessor {
  public:
   OffsetProcessor(store::MessageStore& store, Metadata& metadata, ConsumerPositions& positions,
-                  GroupStarts& starts, remoting::Dispatcher& dispatcher)
+                  CursorStarts& starts, remoting::Dispatcher& dispatcher)
       : store_(store),
         metadata_(metadata),
         positions_(positions),
@@ -32,17 +32,13 @@ class OffsetProcessor {
   Answer SearchOffset(Context& ctx, Request& request);
   Answer GetEarliestStoreTime(Context& ctx, Request& request);
 
-  // MEMBERS-14: gives the group an offset in each queue of the topic that has none. At the master.
-  Result<void> BeginInAllQueues(Context& ctx, const std::string& group, const std::string& topic);
-
  private:
-  Result<std::optional<QueueOffset>> StartWithoutOffset(
-      Context& ctx, const wire::QueryConsumerOffsetRequestHeader& header);
+  Answer AnswerOffset(const Request& request, const wire::QueryConsumerOffsetRequestHeader& header);
 
   store::MessageStore& store_;
   Metadata& metadata_;
   ConsumerPositions& positions_;
-  GroupStarts& starts_;
+  CursorStarts& starts_;
   remoting::Dispatcher& dispatcher_;
   OperatorCommits operator_commits_;
 };

@@ -6,18 +6,18 @@
 #include <optional>
 #include <string>
 
-#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/cursors.h"
 #include "remoting/request.h"
 
 namespace rmq::broker {
 
 // To be called before `wanted` is put into `table`.
-inline void NoteOffsetValues(remoting::Request& request, const ConsumerOffsets& table,
+inline void NoteOffsetValues(remoting::Request& request, const Cursors& table,
                              const OffsetTable& wanted) {
   for (const auto& [key, offsets] : wanted) {
     for (const auto& [queue_id, offset] : offsets) {
       const std::optional<std::string> before =
-          table.Find(GroupOfKey(key), TopicOfKey(key), queue_id).transform([](QueueOffset old) {
+          table.OffsetOf(GroupOfKey(key), TopicOfKey(key), queue_id).transform([](QueueOffset old) {
             return fmt::to_string(old.value);
           });
       request.changed_values().Note(fmt::format("Offset:{} queue {}", key, queue_id), before,

@@ -36,6 +36,7 @@ struct PullRequest {
   bool needs_disk = false;
   bool is_mixed = false;                                // MixedPulls reads for it.
   bool lacks_own_filter = false;                        // MEMBERS-4: its member is not known.
+  std::optional<int64_t> set;                           // of its member, if it is mixed
   std::optional<remoting::MemoryShare::Charge> charge;  // once it has been held
 };
 

@@ -8,7 +8,7 @@
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "broker/common/long_poll_memory.h"
-#include "broker/members/owed_rules.h"
+#include "broker/members/member_rules.h"
 #include "remoting/line.h"
 #include "wire/light_queues.h"
 #include "wire/record_checksum.h"
@@ -20,9 +20,6 @@ using wire::ResponseCode;
 
 namespace {
 
-// Apache's tools read under this name.
-constexpr std::string_view kToolsConsumerGroup = "TOOLS_CONSUMER";
-
 constexpr seconds kColdReadTimeout{30};
 constexpr int64_t kLongestBlockedHoldMs = 3000;
 // Connections don't live that long without a word; more would overflow.
@@ -33,14 +30,6 @@ QueueReader ReaderOf(const PullRequest& pull) {
           .group = pull.header.consumer_group,
           .topic = pull.header.topic,
           .queue_id = pull.header.queue_id};
-}
-
-// BROKER-52: the group, or in broadcasting the member.
-std::string ReaderName(const ClientTable& clients, const PullRequest& pull) {
-  const std::string& name = pull.header.consumer_group;
-  const ConsumerGroup* group = clients.FindSubscribers(name);
-  if (group == nullptr || group->message_model != wire::MessageModel::kBroadcasting) return name;
-  return fmt::format("{}@{}", name, pull.request.connection()->peer().ToString());
 }
 
 // CONSOLE-2. `from`: where the reader goes on.
@@ -135,14 +124,12 @@ PullProcessor::PullProcessor(const LocalBroker& self, store::MessageStore& store
                {.can_serve = [this](const PullRequest& pull) { return CanServe(pull); },
                 .serve = [this](PullRequest pull) { Resume(std::move(pull)); },
                 .give_up = [this](PullRequest pull) { ReplyTryAgain(pull); }}) {
-  positions_.OnReset([this](std::string_view topic, int32_t queue_id) {
-    metadata_.owed().ForgetProgress(topic, queue_id);
-    hold_.ReleaseQueue(topic, queue_id);
-  });
+  positions_.OnMove(
+      [this](std::string_view topic, int32_t queue_id) { hold_.ReleaseQueue(topic, queue_id); });
 }
 
 PullProcessor::~PullProcessor() {
-  positions_.OnReset(nullptr);
+  positions_.OnMove(nullptr);
 }
 
 void PullProcessor::Refuse(PullRequest& pull, ResponseCode code, std::string remark) {
@@ -159,7 +146,7 @@ Answer PullProcessor::HandlePull(Request& request) {
   }
   PullRequest pull{.request = std::move(request), .header = std::move(*header)};
   pull.may_suspend = (pull.header.sys_flag & wire::kPullSuspendsFlag) != 0;
-  if (!Check(pull) || !CheckSubscription(pull) || FollowsReset(pull) || TakeBack(pull)) {
+  if (!Check(pull) || !CheckSubscription(pull) || IsMoved(pull)) {
     return remoting::kAnswersItself;
   }
   NoteReader(metadata_.clients(), pull, QueueOffset{pull.header.queue_offset});
@@ -182,9 +169,7 @@ void PullProcessor::Resume(PullRequest pull) {
     return Refuse(pull, ResponseCode::kSubscriptionGroupNotExist,
                   "the consumer group has been deleted");
   }
-  if (Check(pull) && CheckSubscription(pull) && !FollowsReset(pull) && !TakeBack(pull)) {
-    Pull(std::move(pull));
-  }
+  if (Check(pull) && CheckSubscription(pull) && !IsMoved(pull)) Pull(std::move(pull));
 }
 
 // BROKER-10: permission, group, topic, queue, in Java's order and with its codes.
@@ -248,26 +233,12 @@ bool PullProcessor::Check(PullRequest& pull) {
   return true;
 }
 
-// BROKER-ADMIN-15: true if the reader was sent to where an operator wants the group.
-bool PullProcessor::FollowsReset(PullRequest& pull) {
-  const auto to = positions_.FollowReset(ReaderOf(pull), QueueOffset{pull.header.queue_offset});
-  if (to.has_value()) ReplyMoved(pull, *to, "OFFSET_RESET");
-  return to.has_value();
-}
-
-// BROKER-52: true if the reader was sent back to what survived the last stop.
-bool PullProcessor::TakeBack(PullRequest& pull) {
-  const wire::PullMessageRequestHeader& header = pull.header;
-  if (header.consumer_group == kToolsConsumerGroup)
-    return false;  // Whoever looks has read nothing.
-  const std::string reader = ReaderName(metadata_.clients(), pull);
-  const auto end = positions_.TakeBack(reader, ReaderOf(pull), QueueOffset{header.queue_offset});
-  if (!end.has_value()) return false;
-  RMQ_REACHED("broker: a reader is sent back to what survived");
-  ReplyMoved(pull, *end,
-             fmt::format("offset {} is of messages that were lost with the broker's last stop",
-                         header.queue_offset));
-  return true;
+// True if the reader was sent to another offset.
+bool PullProcessor::IsMoved(PullRequest& pull) {
+  std::optional<ConsumerPositions::Move> move = positions_.Admit(
+      ReaderOf(pull), *pull.request.connection(), QueueOffset{pull.header.queue_offset});
+  if (move.has_value()) ReplyMoved(pull, move->to, std::move(move->remark));
+  return move.has_value();
 }
 
 void PullProcessor::ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark,
@@ -291,17 +262,33 @@ const wire::SubscriptionData* PullProcessor::FindSubscription(PullRequest& pull,
                                                               const ConsumerGroup& group,
                                                               const GroupFilters* differing) const {
   const wire::PullMessageRequestHeader& header = pull.header;
-  if (differing != nullptr) {
+  if (differing != nullptr || pull.is_mixed) {
     const ClientChannel* member =
         metadata_.clients().FindMemberOver(header.consumer_group, pull.request.connection()->id());
     if (member != nullptr && member->subscriptions != nullptr) {
       const auto own = member->subscriptions->find(header.topic);
       return own == member->subscriptions->end() ? nullptr : &own->second.data;
     }
-    pull.lacks_own_filter = differing->DiffersIn(header.topic);
+    pull.lacks_own_filter = differing != nullptr && differing->DiffersIn(header.topic);
   }
   const auto found = group.subscriptions.find(header.topic);
   return found == group.subscriptions.end() ? nullptr : &found->second;
+}
+
+// MEMBERS-7. Empty: the pull has no member, or brings a filter that its member has not named yet.
+std::optional<int64_t> PullProcessor::SetOf(const PullRequest& pull) const {
+  const wire::PullMessageRequestHeader& header = pull.header;
+  const ClientChannel* member =
+      metadata_.clients().FindMemberOver(header.consumer_group, pull.request.connection()->id());
+  if (member == nullptr || member->subscriptions == nullptr) return std::nullopt;
+  const auto named = member->subscriptions->find(header.topic);
+  if (named == member->subscriptions->end()) return std::nullopt;
+  // Java's pull consumer names "*" with the version 0, whatever it pulls with.
+  const bool brings_another =
+      (header.sys_flag & wire::kPullHasSubscriptionFlag) != 0 &&
+      named->second.data.sub_version != 0 &&
+      FilterKey::Of(header.expression_type, header.subscription) != named->second.key;
+  return brings_another ? std::nullopt : std::optional(member->set);
 }
 
 // BROKER-11: a pull brings its subscription, or the group's heartbeats have brought it.
@@ -370,6 +357,7 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
         DiffersFromKnownFilter(metadata_.clients().filters().Find(header.consumer_group),
                                header.topic, type, text);
   }
+  if (pull.is_mixed) pull.set = SetOf(pull);
   // MEMBERS-13. A consumer that brings its filter goes to the broker after this refusal.
   if (pull.is_mixed && (header.sys_flag & wire::kPullHasSubscriptionFlag) != 0 &&
       IsByFilterServer(header)) {
@@ -475,9 +463,19 @@ void PullProcessor::PullMixed(PullRequest pull) {
 
 void PullProcessor::ReplyMixed(PullRequest& pull, Result<MixedPulls::Read> read) {
   if (!read.has_value()) return Reply(pull, Fail(read.error()));
-  if (read->rewind_to.has_value()) return ReplyMoved(pull, *read->rewind_to, "OWED_MESSAGE");
+  using enum MixedPulls::Read::Outcome;
+  if (read->outcome == kMoved) return ReplyMoved(pull, read->got.next_begin, "OWED_MESSAGE");
+  if (read->outcome == kAgain) return ReplyTryAgain(pull);
   wire::PullMessageRequestHeader& header = pull.header;
-  const bool is_blocked = read->is_blocked && read->got.next_begin.value == header.queue_offset;
+  if (read->outcome == kUnknownMember) {
+    RMQ_REACHED("broker: a pull waits for the heartbeat that names its set");
+    return Refuse(pull, ResponseCode::kSubscriptionNotLatest,
+                  fmt::format("the members of consumer group {} differ, and no heartbeat over this "
+                              "connection has named this subscription to {} yet",
+                              header.consumer_group, header.topic));
+  }
+  const bool is_blocked =
+      read->outcome == kBlocked && read->got.next_begin.value == header.queue_offset;
   if (is_blocked) {
     RMQ_REACHED("broker: a pull waits before a message for another member");
     header.suspend_timeout_millis = std::min(header.suspend_timeout_millis, kLongestBlockedHoldMs);
@@ -527,9 +525,7 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got, bool 
                                       .min_offset = got->min.value,
                                       .max_offset = got->max.value},
       response.ext_fields);
-  if (positions_.MayTakeBack(pull.header.topic)) {
-    positions_.Answered(ReaderName(metadata_.clients(), pull), ReaderOf(pull));
-  }
+  positions_.Answered(ReaderOf(pull), *pull.request.connection());
   if (code == ResponseCode::kPullNotFound || is_blocked)
     return ReplyNotFound(pull, std::move(response));
   RMQ_SIM_ASSERT((code == ResponseCode::kSuccess) == !got->messages.empty());

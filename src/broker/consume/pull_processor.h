@@ -51,8 +51,8 @@ class PullProcessor {
   const wire::SubscriptionData* FindSubscription(PullRequest& pull, const ConsumerGroup& group,
                                                  const GroupFilters* differing) const;
   bool Wants(const PullRequest& pull, const store::MessageArrival& arrival) const;
-  bool FollowsReset(PullRequest& pull);
-  bool TakeBack(PullRequest& pull);
+  bool IsMoved(PullRequest& pull);
+  [[nodiscard]] std::optional<int64_t> SetOf(const PullRequest& pull) const;
   int64_t NextBroker(const PullRequest& pull, const store::GetResult& got) const;
   void DisableIfSlow(const wire::PullMessageRequestHeader& header, const store::GetResult& got);
   void ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark,

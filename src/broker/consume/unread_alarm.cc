@@ -15,7 +15,7 @@ namespace {
 bool WillBeginAtFirst(Metadata& metadata, std::string_view group, std::string_view topic) {
   const ConsumerGroup* online = metadata.clients().FindConsumers(group);
   if (online != nullptr && online->message_model != wire::MessageModel::kClustering) return false;
-  return wire::IsLmq(topic) || metadata.offsets().FindAll(group, topic) != nullptr ||
+  return wire::IsLmq(topic) || metadata.cursors().Of(group, topic) != nullptr ||
          (online != nullptr && online->consume_from_where == wire::ConsumeFromWhere::kFirstOffset);
 }
 

@@ -160,7 +160,7 @@ Result<void> Transactions::Load(Context& ctx) {
   const auto min = store_.MinOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
   next_half_ = store_.MaxOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{}).value;
   // Those in front of the group's offset are done with.
-  const auto done = offsets_.Find(wire::kTransGroup, wire::kTransHalfTopic, 0).value_or(min);
+  const auto done = offsets_.OffsetOf(wire::kTransGroup, wire::kTransHalfTopic, 0).value_or(min);
   UnmarkedHalves halves{.next = std::max(min, done).value, .end = next_half_};
   RMQ_TRY(LoadMarks(ctx, halves));
   RMQ_TRY(LoadHalves(ctx, halves));
@@ -189,7 +189,7 @@ Result<void> Transactions::LoadMarks(Context& ctx, UnmarkedHalves& unmarked) {
   const auto min = store_.MinOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
   const auto max = store_.MaxOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
   QueueOffset at =
-      std::max(min, offsets_.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(min));
+      std::max(min, offsets_.OffsetOf(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(min));
   while (at < max) {
     RMQ_TRY(const store::GetResult got,
             store_.Get(ctx, {.topic = wire::kTransOpHalfTopic, .from = at}));
@@ -721,10 +721,10 @@ void Transactions::NoteProgress() {
   int64_t done = next_half_;
   if (!open_.empty()) done = std::min(done, open_.first()->first);
   if (!unmarked_.empty()) done = std::min(done, *unmarked_.begin());
-  const auto half = offsets_.Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
+  const auto half = offsets_.OffsetOf(wire::kTransGroup, wire::kTransHalfTopic, 0);
   if (half == QueueOffset{done} || (done == 0 && !half.has_value())) return;
   QueueOffset op =
-      offsets_.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
+      offsets_.OffsetOf(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
   while (!marks_.empty() && marks_.front().last_half < done) {
     op = marks_.front().offset + 1;
     marks_.pop_front();

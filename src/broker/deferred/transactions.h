@@ -29,7 +29,7 @@
 #include "broker/intake/message_intake.h"
 #include "broker/stats/stats.h"
 #include "broker/tables/client_table.h"
-#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/cursors.h"
 #include "broker/tables/grace_periods.h"
 #include "metrics/page.h"
 #include "runtime/mutex.h"
@@ -44,7 +44,7 @@ namespace rmq::broker {
 class Transactions final : public BackgroundService {
  public:
   Transactions(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
-               ConsumerOffsets& offsets, const GracePeriods& grace_periods, ClientTable& clients,
+               Cursors& offsets, const GracePeriods& grace_periods, ClientTable& clients,
                Stats& stats, Guard& guard)
       : self_(self),
         store_(store),
@@ -161,7 +161,7 @@ class Transactions final : public BackgroundService {
   const LocalBroker& self_;
   store::MessageStore& store_;
   MessageIntake& intake_;
-  ConsumerOffsets& offsets_;
+  Cursors& offsets_;
   const GracePeriods& grace_periods_;
   ClientTable& clients_;
   Stats& stats_;

@@ -8,20 +8,19 @@
 namespace rmq::broker {
 
 std::vector<LeasedQueue> ExpiringLeases::QueuesOf(std::string_view topic) const {
-  const PopLeases::All& all = metadata_.leases().all();
+  const Cursors::PoppedTopics& all = metadata_.cursors().popped();
   std::vector<LeasedQueue> queues;
   for (const std::string& prefix : {OffsetKey(topic, ""), wire::LiteQueueName(topic, "")}) {
     for (auto at = all.lower_bound(prefix); at != all.end() && at->first.starts_with(prefix);
          ++at) {
-      for (const auto& [id, queue] : at->second.by_id) queues.push_back({at->first, id});
+      for (const auto& [id, queue] : at->second->popped()) queues.push_back({at->first, id});
     }
   }
   return queues;
 }
 
 const Lease* ExpiringLeases::FindDelivered(const LeasedQueue& queue, int64_t offset) const {
-  const PopQueue* popped =
-      metadata_.leases().InUse(GroupOfKey(queue.key), TopicOfKey(queue.key), queue.queue_id);
+  const PopQueue* popped = metadata_.cursors().LeasesOf(queue.key, queue.queue_id);
   const Lease* lease = popped == nullptr ? nullptr : popped->Find(offset);
   return lease != nullptr && lease->deliveries > 0 ? lease : nullptr;
 }
@@ -40,8 +39,8 @@ Result<void> ExpiringLeases::DeadLetter(Context& ctx, std::string_view topic,
 
 Result<void> ExpiringLeases::DeadLetterOf(Context& ctx, const LeasedQueue& queue,
                                           CommitLogOffset floor) {
-  PopLeases& leases = metadata_.leases();
-  const PopQueue* popped = leases.Find(queue.key, queue.queue_id);
+  Cursors& cursors = metadata_.cursors();
+  const PopQueue* popped = cursors.LeasesOf(queue.key, queue.queue_id);
   if (popped == nullptr) return {};
   const int64_t begun = popped->begun();
   std::vector<int64_t> offsets;
@@ -61,13 +60,13 @@ Result<void> ExpiringLeases::DeadLetterOf(Context& ctx, const LeasedQueue& queue
     if (message.physical_offset >= floor) break;
     const Lease* lease = FindDelivered(queue, offset);  // An ack may have come during the read.
     if (lease == nullptr) continue;
-    RMQ_TRY(leases.CheckRoom());
+    RMQ_TRY(cursors.CheckRoom());
     RMQ_TRY(retries_.DeadLetter(ctx, group, message, std::max(lease->attempts(), 1U)));
-    RMQ_TRY(leases.CheckRoom());
-    leases.Submit({.key = queue.key,
-                   .queue_id = queue.queue_id,
-                   .begun = begun,
-                   .done = std::vector{offset}});
+    RMQ_TRY(cursors.CheckRoom());
+    cursors.Submit({.key = queue.key,
+                    .queue_id = queue.queue_id,
+                    .begun = begun,
+                    .done = std::vector{offset}});
   }
   return {};
 }

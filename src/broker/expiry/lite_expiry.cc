@@ -94,14 +94,12 @@ Result<void> LiteExpiry::End(Context& ctx, const std::string& parent,
   RMQ_TRY(const auto changing, metadata_.LockChanges(ctx));
   const Consumers consumers(metadata_);
   FloorsChange floors{.floor = floor.value};
-  std::vector<LeasesToForget> leases;
   std::vector<std::pair<std::string, int64_t>> losses;  // for the report
   for (const std::string& name : queues) {
     const std::vector<store::QueueInfo> found = store_.Queues(name);
     if (found.empty() || found.front().last_offset > floor) continue;
     const store::QueueInfo& queue = found.front();
     floors.topics.push_back(name);
-    leases.push_back({.topic = name});
     const auto lose = [&](std::string_view who, int64_t count) {
       if (count == 0) return;
       losses.emplace_back(fmt::format("lite topic {} has expired: {} {} unread messages",
@@ -117,11 +115,9 @@ Result<void> LiteExpiry::End(Context& ctx, const std::string& parent,
   if (floors.topics.empty()) return {};
   const OffsetsChange offsets{.remove_queues =
                                   std::set(floors.topics.begin(), floors.topics.end())};
-  RMQ_TRY(MetadataLog::Await(
-      ctx,
-      metadata_.log().Begin({metadata_.floors().Encode(floors), metadata_.offsets().Encode(offsets),
-                             metadata_.leases().Forgetting(std::move(leases))},
-                            Flush::kAsMessages)));
+  RMQ_TRY(MetadataLog::Await(ctx, metadata_.log().Begin({metadata_.floors().Encode(floors),
+                                                         metadata_.cursors().Encode(offsets)},
+                                                        Flush::kAsMessages)));
   RMQ_REACHED("broker: lite topics expire");
   for (const auto& [detail, count] : losses) {
     dropped_.Report(DropReason::kExpiredUnread,
@@ -141,24 +137,24 @@ Result<void> LiteExpiry::ForgetOldFloors(Context& ctx) {
                                  Flush::kAsMessages));
 }
 
-// A state goes when two looks in a row find it idle at the same offset.
+// LITE-8: the leases go when two looks in a row find a queue without any, at the same offset.
 void LiteExpiry::DropIdleLeases(Context& ctx) {
-  PopLeases& leases = metadata_.leases();
+  Cursors& cursors = metadata_.cursors();
   std::vector<std::pair<std::string, int64_t>> idle;
   while (ctx.SleepFor(kIdleLeasesInterval).has_value()) {
-    if (!idle.empty() && metadata_.FlushOffsets(ctx).has_value() &&
-        metadata_.log().AwaitProposed(ctx).has_value()) {
-      leases.DropIdle(idle);
+    for (const auto& [key, next] : std::exchange(idle, {})) {
+      const PopQueue* queue = cursors.LeasesOf(key, 0);
+      if (queue == nullptr || queue->floor() != next || queue->next() != next) continue;
+      if (!cursors.CheckRoom().has_value()) break;
+      RMQ_REACHED("broker: the leases of an idle light queue are dropped");
+      cursors.Submit({.key = key, .commit = next, .begun = queue->begun(), .drop = true});
     }
-    idle.clear();
-    for (auto at = leases.all().lower_bound(wire::kLmqPrefix);
-         at != leases.all().end() && wire::IsLmq(at->first); ++at) {
-      const auto& [key, queues] = *at;
-      const auto queue = queues.by_id.find(0);
-      if (queue == queues.by_id.end() || !metadata_.topics().IsLightQueue(key)) continue;
-      const int64_t next = queue->second.next();
-      if (metadata_.offsets().Find(GroupOfKey(key), TopicOfKey(key), 0) == QueueOffset{next}) {
-        idle.emplace_back(key, next);
+    for (auto at = cursors.popped().lower_bound(wire::kLmqPrefix);
+         at != cursors.popped().end() && wire::IsLmq(at->first); ++at) {
+      const PopQueue* queue = cursors.LeasesOf(at->first, 0);
+      if (queue != nullptr && queue->pending_count() == 0 &&
+          metadata_.topics().IsLightQueue(at->first)) {
+        idle.emplace_back(at->first, queue->next());
       }
     }
   }

@@ -187,12 +187,18 @@ SIM_TEST(ByteLimits, AConsumerCannotFillTheLogBySendingOneMessageBack) {
   const RemotingCommand back =
       RawRequest(RequestCode::kConsumerSendMsgBack,
                  {{"group", "G"},
-                  {"delayLevel", "0"},
+                  {"delayLevel", "5"},  // A delivery would count once more.
                   {"offset", fmt::to_string(FirstPulled(pulled).physical_offset.value)}});
   EXPECT_EQ(t.Ask("alice", back).code, 0);
   EXPECT_EQ(t.Ask("alice", back).code, 0);
-  EXPECT_THAT(t.Ask("alice", back).remark, HasSubstr("[STORAGE_LIMIT]User:alice"));
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(t.Ask("alice", back).code, 0);
+  t.Wait(seconds(6));
   EXPECT_EQ(t.MessagesOf("%RETRY%G"), 2);
+
+  // CURSOR-8: it was held, once.
+  t.Ask("root", ConfigRequest("storedByteLimits="));
+  t.Wait(seconds(6));
+  EXPECT_EQ(t.MessagesOf("%RETRY%G"), 3);
 }
 
 // USAGE-4, USAGE-5.

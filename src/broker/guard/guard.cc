@@ -536,23 +536,7 @@ std::optional<wire::RemotingCommand> Guard::KeepReadable(const remoting::Request
   });
 }
 
-bool Guard::MayBeAskedAbout(const ClientIdentity& producer, std::string_view topic) {
-  return HasRightsNow(producer, "the check of a transaction", [&](Rights& rights) {
-    rights.Require({access::ResourceType::kTopic, topic, access::kPub});
-  });
-}
-
-bool Guard::MayBeSent(const ClientIdentity& member, std::string_view group,
-                      std::string_view topic) {
-  return HasRightsNow(member, "the delivery of an owed message", [&](Rights& rights) {
-    rights.Require({access::ResourceType::kGroup, group, access::kSub});
-    rights.Require({access::ResourceType::kTopic, topic, access::kSub}, group);
-  });
-}
-
-// `what` names, for the log, what the client would get.
-bool Guard::HasRightsNow(const ClientIdentity& client, std::string_view what,
-                         const std::function<void(Rights&)>& require) {
+bool Guard::MayBeAskedAbout(const ClientIdentity& client, std::string_view topic) {
   if (client.level == Level::kOpen) return true;
   const Found user = Authenticate(client.user, [&](access::SigningKey& key) {
     return key.HasSignedText(kTaggedText, client.password_tag);
@@ -562,13 +546,13 @@ bool Guard::HasRightsNow(const ClientIdentity& client, std::string_view what,
     const Caller caller{.user = *user, .source = client.source, .level = client.level};
     if (!caller.needs_policies()) return true;
     Rights rights = RightsOf(caller);
-    require(rights);
+    rights.Require({access::ResourceType::kTopic, topic, access::kPub});
     if (rights.suffice()) return true;
     lack = rights.lack();
   } else {
     lack = user.error().logged.empty() ? user.error().remark : user.error().logged;
   }
-  log_.Note(what, client.source, lack);
+  log_.Note("the check of a transaction", client.source, lack);
   return !client.is_enforced;
 }
 

@@ -61,10 +61,10 @@ class Guard {
   ClientIdentity IdentityOf(const remoting::Request& request);
   // The same for the name alone. It is empty without authentication.
   std::string UserOf(const remoting::Request& request);
+  // ACCESS-60: whether that user has reached its limit of stored bytes.
+  bool IsFull(std::string_view user) { return limits_.IsFull(user); }
   // ACCESS-29: whether that producer could send to `topic` now.
-  bool MayBeAskedAbout(const ClientIdentity& producer, std::string_view topic);
-  // MEMBERS-8: whether that member of `group` could pull from `topic` now.
-  bool MayBeSent(const ClientIdentity& member, std::string_view group, std::string_view topic);
+  bool MayBeAskedAbout(const ClientIdentity& client, std::string_view topic);
   // ACCESS-14.
   access::Verdict Judge(const access::Question& question);
   // Whether it has the signature of a Super user, whatever is enforced.
@@ -149,8 +149,6 @@ class Guard {
   template <typename Check>
   std::optional<wire::RemotingCommand> CheckAgain(const remoting::Request& request, Check check);
   [[nodiscard]] Rights RightsOf(const Caller& caller) const;
-  bool HasRightsNow(const ClientIdentity& client, std::string_view what,
-                    const std::function<void(Rights&)>& require);
   std::optional<wire::RemotingCommand> Refusal(const wire::RemotingCommand& request,
                                                const Caller& caller, const Denial& denial);
   // `group` is as the client has named it.

@@ -55,9 +55,6 @@ std::optional<RequestLimits::Excess> RequestLimits::Take(const wire::RemotingCom
     return TakeSend({.user = user, .topic = request.ext_fields.Find(topic_field).value_or("")},
                     static_cast<int64_t>(request.body.size() + properties.size()), rates, now);
   }
-  // The size of the copy is not known before the message is read.
-  if (code == wire::RequestCode::kConsumerSendMsgBack)
-    return CheckStored(ByteOwner::kUser, user, 1);
   if (IsReadRequest(code) && rates == Rates::kCharge) return TakeRead(request, user, now);
   return std::nullopt;
 }

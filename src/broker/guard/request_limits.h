@@ -42,6 +42,9 @@ class RequestLimits {
   std::optional<Excess> TakeSend(const RequestRates::Names& names, int64_t bytes, Rates rates,
                                  Tick now);
 
+  // Whether `user` has stored as much as its limit allows.
+  bool IsFull(std::string_view user) { return CheckStored(ByteOwner::kUser, user, 1).has_value(); }
+
  private:
   std::optional<Excess> TakeRead(const wire::RemotingCommand& request, std::string_view user,
                                  Tick now);

@@ -108,7 +108,7 @@ std::vector<std::string_view> Rights::OwnersOf(std::string_view retry_topic,
   std::vector<std::string_view> owners;
   for (size_t end = name.find('_'); end <= wire::kMaxGroupLength; end = name.find('_', end + 1)) {
     const std::string_view reader = name.substr(0, end);
-    if (tables_.offsets().FindAll(reader, retry_topic) != nullptr) owners.push_back(reader);
+    if (tables_.cursors().Of(reader, retry_topic) != nullptr) owners.push_back(reader);
   }
   if (owners.empty() || IsOfAConsumingGroup(tables_, retry_topic)) return {name};
   return owners;
@@ -217,7 +217,7 @@ void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& re
     Require({kGroup, source, access::kGet});
     // Without a topic it copies the offsets of all.
     if (suffice() && field(rule.topic_field).empty()) {
-      for (const std::string& topic : tables_.offsets().TopicsOf(source)) {
+      for (const std::string& topic : tables_.cursors().TopicsOf(source)) {
         if (IsNamedAsPopRetryOf(topic, group)) RequireOnRetryTopic(topic, rule.actions, group);
       }
     }
@@ -256,7 +256,7 @@ void Rights::RequireOnLiteParents(std::string_view group, access::Actions action
   if (!suffice()) return;
   std::set<std::string> parents;
   if (const auto bound = tables_.groups().FindLite(group)) parents.insert(bound->parent);
-  for (const std::string& topic : tables_.offsets().TopicsOf(group)) {
+  for (const std::string& topic : tables_.cursors().TopicsOf(group)) {
     if (wire::IsLiteQueue(topic)) parents.emplace(wire::ParentOfLiteQueue(topic));
   }
   for (const std::string& parent : parents)

@@ -129,7 +129,7 @@ Result<std::optional<QueueOffset>> LiteSubscriptionProcessor::OffsetByOption(
       return std::clamp(QueueOffset{option.value}, min, max);
     case wire::OffsetOptionType::kTailN: {
       const QueueOffset from =
-          std::clamp(metadata_.offsets().Find(group, queue, 0).value_or(max), min, max);
+          std::clamp(metadata_.cursors().OffsetOf(group, queue, 0).value_or(max), min, max);
       return from + -std::clamp<int64_t>(option.value, 0, from - min);
     }
     case wire::OffsetOptionType::kTimestamp:
@@ -166,10 +166,8 @@ Result<void> LiteSubscriptionProcessor::MoveOffsets(Context& ctx, const Asked& a
     if (!offset.has_value()) continue;
     const OffsetTable moved = {{OffsetKey(queue, asked.group), {{0, offset->value}}}};
     RMQ_TRY(MetadataLog::Await(
-        ctx, metadata_.log().Begin(
-                 {metadata_.offsets().Encode({.set = moved}),
-                  metadata_.leases().Forgetting({{.topic = queue, .group = asked.group}})},
-                 Flush::kAsMessages)));
+        ctx,
+        metadata_.log().Begin({metadata_.cursors().Encode({.set = moved})}, Flush::kAsMessages)));
   }
   return {};
 }

@@ -42,30 +42,23 @@ void DescribeMembers(const ConsumerGroup* online, const TopicFilters& topic,
   for (auto& [key, filter] : filters) difference.filters.push_back(std::move(filter.first));
 }
 
-// The entries of `table` that belong to `group`.
-template <typename Table>
-auto EntriesOfGroup(const Table& table, std::string_view group) {
-  return std::ranges::subrange(table.lower_bound({std::string(group), "", INT32_MIN}),
-                               table.end()) |
-         std::views::take_while([group](const auto& entry) { return entry.first.group == group; });
-}
-
-int64_t CountRejectedByPops(const PopLeases& leases, std::string_view group,
+int64_t CountRejectedByPops(const Cursors& cursors, std::string_view group,
                             std::string_view topic) {
-  const auto queues = leases.all().find(OffsetKey(topic, group));
-  if (queues == leases.all().end()) return 0;
+  const Cursors::Queues* queues = cursors.Of(group, topic);
+  if (queues == nullptr) return 0;
   int64_t count = 0;
-  for (const auto& [id, queue] : queues->second.by_id) count += queue.rejected_count();
+  for (const auto& [id, queue] : queues->popped()) count += queue.rejected_count();
   return count;
 }
 
 }  // namespace
 
 std::vector<wire::TopicDifference> DifferencesOf(Metadata& metadata, std::string_view group) {
-  const MemberFilters& filters = metadata.clients().filters();
-  OwedMessages& owed = metadata.owed();
+  MemberFilters& filters = metadata.clients().filters();
   const GroupFilters* differing = filters.FindDiffering(group);
-  if (differing == nullptr && owed.is_unused()) return {};
+  const auto owed = filters.owed_counts().find(group);
+  const MemberFilters::BlockedQueues& blocked = filters.blocked_queues();
+  if (differing == nullptr && owed == filters.owed_counts().end() && blocked.empty()) return {};
   if (differing != nullptr && differing->broadcasts) return {};
   if (metadata.groups().FindLite(group).has_value()) return {};
 
@@ -73,15 +66,17 @@ std::vector<wire::TopicDifference> DifferencesOf(Metadata& metadata, std::string
   if (differing != nullptr) {
     for (const auto& [name, topic] : differing->topics) {
       if (!topic.differs() && !differing->IsLackedBySome(topic)) continue;
-      by_topic[name].owed_count = CountRejectedByPops(metadata.leases(), group, name);
+      by_topic[name].owed_count = CountRejectedByPops(metadata.cursors(), group, name);
     }
   }
-  for (const auto& [queue, offsets] : EntriesOfGroup(owed.rows(), group)) {
-    const int64_t count = owed.CountBetween(queue, owed.OffsetOf(queue), INT64_MAX);
-    if (count > 0) by_topic[queue.topic].owed_count += count;
+  if (owed != filters.owed_counts().end()) {
+    for (const auto& [topic, count] : owed->second) {
+      if (count > 0) by_topic[topic].owed_count += count;
+    }
   }
-  for (const auto& [queue, progress] : EntriesOfGroup(owed.progresses(), group)) {
-    if (progress.is_blocked) by_topic[queue.topic].blocked_queue_ids.push_back(queue.queue_id);
+  for (auto at = blocked.lower_bound({std::string(group), "", INT32_MIN});
+       at != blocked.end() && std::get<0>(*at) == group; ++at) {
+    by_topic[std::get<1>(*at)].blocked_queue_ids.push_back(std::get<2>(*at));
   }
 
   const GroupFilters* known = filters.Find(group);

@@ -60,7 +60,7 @@ MemberChoice MemberChoice::ForRetries(const GroupFilters* group,
     filters.known = SelectorsOf(&topic);
     if (member != nullptr) {
       filters.own = {SelectorOfMember(*group, *member, name)};
-    } else if (!group->IsLackedBySome(topic)) {
+    } else if (!group->IsLackedBySome(topic) || topic.member_count == 0) {
       filters.own = filters.known;
     }
   }
@@ -79,9 +79,7 @@ MemberChoice::Verdict MemberChoice::Judge(std::string_view properties) const {
   if (!is_for_retries_) return of_topic_.Judge(properties);
   const auto origin = wire::PropertiesView(properties).Find(wire::kPropertyRetryTopic);
   const auto filters = by_origin_.find(origin.value_or(""));
-  const bool is_owed =
-      filters != by_origin_.end() && filters->second.Judge(properties) == Verdict::kOwed;
-  return is_owed ? Verdict::kOwed : Verdict::kForCaller;
+  return filters == by_origin_.end() ? Verdict::kUnwanted : filters->second.Judge(properties);
 }
 
 bool MemberChoice::MatchesTagsCode(int64_t tags_code) const {

@@ -31,7 +31,7 @@ class MemberChoice final : public store::MessageFilter {
 
   // A null `own` stands for a caller whose filter is not known.
   static MemberChoice ForTopic(SelectorPtr own, std::vector<SelectorPtr> known);
-  // `group` is null if it does not differ, and `member` if the caller is not known.
+  // `group` is null if it has no known filters, and `member` if the caller is not known.
   static MemberChoice ForRetries(const GroupFilters* group, const MemberSubscriptions* member);
 
   [[nodiscard]] Verdict Judge(std::string_view properties) const;

@@ -2,12 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <list>
 #include <string>
 #include <vector>
 
 #include "broker/broker_for_test.h"
 #include "broker/pop/pop_for_test.h"
-#include "broker/tables/owed_messages.h"
 #include "wire/client_bodies.h"
 #include "wire/json_bean.h"
 #include "wire/operator_field.h"
@@ -39,7 +39,8 @@ class TestMember : public TestClient {
     consumer.message_model = model;
     consumer.subscription_data_set[0].expression_type = filter.contains('=') ? "SQL92" : "TAG";
     consumer.subscription_data_set[0].class_filter_mode = uses_filter_servers;
-    consumer.subscription_data_set.push_back({.sub_string = "*", .topic = kRetries});
+    if (reads_retries)
+      consumer.subscription_data_set.push_back({.sub_string = "*", .topic = kRetries});
     EXPECT_EQ(CodeOf(broker_, HeartbeatRequest(heartbeat)), ResponseCode::kSuccess);
   }
   void Unregister() {
@@ -67,22 +68,27 @@ class TestMember : public TestClient {
     next = Committed(*this, broker_, "G", topic, 0);
   }
 
-  void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
-                     RemotingCommand request) override {
-    if (request.request_code() != RequestCode::kConsumeMessageDirectly) return;
-    sent.push_back(BodiesOf(request).at(0));
-    RemotingCommand response =
-        wire::MakeResponse(request, listener.empty() ? ResponseCode::kRequestCodeNotSupported
-                                                     : ResponseCode::kSuccess);
-    response.body = Bytes::Copy(R"({"consumeResult":)" + listener + "}");
-    connection->Reply(request, std::move(response));
+  std::vector<std::string> ListMembers() {
+    const RemotingCommand list =
+        Ask(broker_, RawRequest(RequestCode::kGetConsumerListByGroup, {{"consumerGroup", "G"}}));
+    return wire::FromJson<wire::GetConsumerListByGroupResponseBody>(list.body)
+        .value()
+        .consumer_id_list;
+  }
+  // All that it has not had of the retry queue.
+  Bodies PullRetries() {
+    const int64_t in_topic = next;
+    TakeQueue(kRetries);
+    Bodies bodies = Pull(kRetries);
+    Commit(kRetries);
+    next = in_topic;
+    return bodies;
   }
 
   wire::ConsumeType type = wire::ConsumeType::kActively;
   wire::MessageModel model = wire::MessageModel::kClustering;
   bool uses_filter_servers = false;
-  std::string listener = R"("CR_SUCCESS")";  // Empty: it does not know the request.
-  Bodies sent;
+  bool reads_retries = true;
   int64_t next = 0;
   RemotingCommand last;
 
@@ -106,10 +112,6 @@ struct Rollout : PopDesk {
       Put(body, Property("TAGS", body.substr(0, body.find_first_of("0123456789"))) + more);
     }
   }
-  void MakePushConsumer() {
-    fresh.type = wire::ConsumeType::kPassively;
-    fresh.Subscribe("A || B");
-  }
   int64_t Offset(const std::string& topic = "T") {
     return Committed(client, broker, "G", topic, 0);
   }
@@ -120,10 +122,6 @@ struct Rollout : PopDesk {
   }
   std::vector<wire::TopicDifference> Differences() {
     return Stats().differences.value_or(std::vector<wire::TopicDifference>());
-  }
-  int64_t Lag() {
-    const wire::OffsetWrapper offsets = Stats().offset_table.at({"T", "broker-a", 0});
-    return offsets.broker_offset - offsets.consumer_offset;
   }
   Bodies DeadLetters() { return VisibleBodies(client, broker, "%DLQ%G"); }
   void Restart() {
@@ -137,58 +135,159 @@ struct Rollout : PopDesk {
   TestMember fresh;
 };
 
-// MEMBERS-4, MEMBERS-6, MEMBERS-7, MEMBERS-17.
-SIM_TEST(DifferingMembers, TheNextOwnerOfAQueueGetsWhatWasPassedAndNothingElse) {
+// MEMBERS-6.
+SIM_TEST(DifferingMembers, DivideTheQueuesAmongThoseWithTheSameFilters) {
+  Rollout desk(ctx, sim);
+  TestMember other(desk, sim, "other");
+  other.Subscribe("A");
+  EXPECT_THAT(desk.old.ListMembers(), ElementsAre("old", "other"));
+  EXPECT_THAT(desk.fresh.ListMembers(), ElementsAre("new"));
+  desk.old.LockQueue();
+  EXPECT_THAT(desk.fresh.ListMembers(), ElementsAre("new", "old", "other"));
+}
+
+// MEMBERS-7.
+SIM_TEST(DifferingMembers, EachPullTheirOwnMessagesAndNoneTwice) {
   Rollout desk(ctx, sim);
   desk.PutAll({"A0", "B1", "C2", "A3", "B4", "A5"});
   EXPECT_THAT(desk.old.Pull(), ElementsAre("A0", "A3", "A5"));
   desk.old.Commit();
-  EXPECT_EQ(desk.Offset(), 1);
-  EXPECT_EQ(desk.Lag(), 2);
-  EXPECT_THAT(desk.Differences(),
-              ElementsAre(wire::TopicDifference{
-                  .topic = "T",
-                  .filters = {{.expression = "A", .member_count = 1, .client_ids = {"old"}},
-                              {.expression = "A || B", .member_count = 1, .client_ids = {"new"}}},
-                  .owed_count = 2}));
-
-  desk.old.Unregister();
-  desk.PutAll({"A6"});
+  EXPECT_EQ(desk.Offset(), 0);
+  desk.old.TakeQueue();
+  EXPECT_EQ(desk.old.next, 6);
   desk.fresh.TakeQueue();
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B1", "B4"));
   desk.fresh.Commit();
-  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B1", "B4", "A6"));
-  EXPECT_EQ(desk.Offset(), 1);  // It may yet fail with them.
+  EXPECT_EQ(desk.Offset(), 6);
+  EXPECT_EQ(desk.old.asked(RequestCode::kConsumeMessageDirectly), 0U);
+  EXPECT_THAT(Dropped(desk.client, desk.broker), IsEmpty());
+}
+
+// MEMBERS-7.
+SIM_TEST(DifferingMembers, ACanaryGetsItsPartOfTheLoadAndNoMore) {
+  constexpr int32_t kQueueCount = 16;
+  Rollout desk(ctx, sim);
+  desk.Ask(CreateTopicRequest("T", kQueueCount));
+  std::list<TestMember> others;
+  for (const char* id : {"o1", "o2"}) others.emplace_back(desk, sim, id).Subscribe("A");
+  const auto pull_all = [&](TestMember& member) {
+    size_t count = 0;
+    for (int32_t id = 0; id < kQueueCount; ++id) {
+      count += BodiesOf(member.Ask(desk.broker,
+                                   PullRequestOf({.queue_id = id, .with_subscription = false})))
+                   .size();
+    }
+    return count;
+  };
+  pull_all(desk.old);
+  pull_all(desk.fresh);
+  for (int32_t id = 0; id < kQueueCount; ++id) desk.Put("A", Property("TAGS", "A"), id);
+  const size_t of_canary = pull_all(desk.fresh);
+  EXPECT_THAT(of_canary, testing::AllOf(testing::Ge(3U), testing::Le(5U)));
+  EXPECT_EQ(of_canary + pull_all(desk.old), kQueueCount);
+}
+
+// MEMBERS-8, MEMBERS-17.
+SIM_TEST(DifferingMembers, GetWhatASetHasLeftAsRetriesThatUseNoAttempt) {
+  Rollout desk(ctx, sim);
+  desk.PutAll({"A0", "A1", "B2"});
+  desk.old.Pull();
+  desk.old.next = 1;
+  desk.old.Commit();
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B2"));
   desk.fresh.Commit();
-  EXPECT_EQ(desk.Offset(), 7);
+  desk.old.Unregister();
+  desk.Wait(seconds(2));
+  EXPECT_EQ(desk.Offset(), 3);
+  EXPECT_THAT(desk.fresh.PullRetries(), ElementsAre("A1"));
+  EXPECT_EQ(FirstPulled(desk.fresh.last).reconsume_times, 0);
+  desk.PutAll({"A3"});
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("A3"));
+  desk.fresh.Commit();
   desk.Wait(seconds(62));
   EXPECT_THAT(desk.Differences(), IsEmpty());
   EXPECT_THAT(Dropped(desk.client, desk.broker), IsEmpty());
 }
 
-// MEMBERS-7.
-SIM_TEST(DifferingMembers, AnotherOldMemberDoesNotConsumeTheQueueAgain) {
+// MEMBERS-8: Java's lite pull consumer reads no retries.
+SIM_TEST(DifferingMembers, ThatReadNoRetriesGoBackForWhatASetHasLeft) {
   Rollout desk(ctx, sim);
-  desk.PutAll({"B0", "A1", "A2"});
+  desk.fresh.reads_retries = false;
+  desk.fresh.Subscribe("A || B");
+  desk.PutAll({"A0", "A1"});
   desk.old.Pull();
+  desk.old.next = 1;
   desk.old.Commit();
-  TestMember other(desk, sim, "other");
-  other.Subscribe("A");
-  other.TakeQueue();
-  EXPECT_THAT(other.Pull(), IsEmpty());
-  other.Commit();
-  EXPECT_EQ(other.next, 3);
-  EXPECT_EQ(desk.Offset(), 0);
+  EXPECT_THAT(desk.fresh.Pull(), IsEmpty());
+  desk.old.Unregister();
+  desk.Wait(seconds(2));
+  desk.fresh.Commit();
+  EXPECT_THAT(desk.fresh.Pull(), IsEmpty());
+  EXPECT_EQ(desk.fresh.last.response_code(), ResponseCode::kPullOffsetMoved);
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("A1"));
 }
 
-// MEMBERS-7: the commit of one member says nothing of what another one has pulled.
-SIM_TEST(DifferingMembers, APulledMessageStaysOwedUntilItsMemberCommits) {
+// MEMBERS-8: its members divide the queues by hand, or hang.
+SIM_TEST(DifferingMembers, GetTheMessagesOfASetThatDoesNotReadTheQueue) {
   Rollout desk(ctx, sim);
-  desk.PutAll({"B0", "A1"});
-  desk.old.Pull();
+  desk.PutAll({"A0"});
+  Bodies retries;
+  for (int round = 0; round < 6; ++round) {
+    EXPECT_THAT(desk.fresh.Pull(), IsEmpty());
+    retries.append_range(desk.fresh.PullRetries());
+    desk.Wait(seconds(10));
+  }
+  EXPECT_THAT(retries, ElementsAre("A0"));
+}
+
+// MEMBERS-9.
+SIM_TEST(DifferingMembers, OneThatChangesItsSetGetsWhatItHasPassed) {
+  Rollout desk(ctx, sim);
+  TestMember other(desk, sim, "other");
+  other.Subscribe("A");
+  desk.PutAll({"A0", "B1", "A2"});
+  EXPECT_THAT(desk.old.Pull(), ElementsAre("A0", "A2"));
+  desk.old.Subscribe("A || B");
   desk.old.Commit();
-  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B0"));
-  desk.old.Commit();
-  EXPECT_EQ(desk.Offset(), 0);
+  desk.fresh.TakeQueue();
+  EXPECT_EQ(desk.fresh.next, 0);
+  EXPECT_THAT(desk.old.Pull(), IsEmpty());
+  EXPECT_THAT(desk.old.PullRetries(), ElementsAre("B1"));
+}
+
+// MEMBERS-7, BROKER-ADMIN-15.
+SIM_TEST(DifferingMembers, AllFollowAReset) {
+  Rollout desk(ctx, sim);
+  desk.PutAll({"A0", "B1"});
+  for (TestMember* member : {&desk.old, &desk.fresh}) {
+    EXPECT_THAT(member->Pull(), SizeIs(1));
+    member->Commit();
+  }
+  desk.Ask(RawRequest(RequestCode::kInvokeBrokerToResetOffset,
+                      {{"topic", "T"}, {"group", "G"}, {"timestamp", "0"}, {"isForce", "true"}}));
+  Bodies again;
+  for (TestMember* member : {&desk.old, &desk.fresh}) {
+    member->Commit();
+    EXPECT_THAT(member->Pull(), IsEmpty());
+    again.append_range(member->Pull());
+  }
+  EXPECT_THAT(again, testing::UnorderedElementsAre("A0", "B1"));
+}
+
+// MEMBERS-11.
+SIM_TEST(DifferingMembers, GetNoRetryOfAFilterThatWasRolledBack) {
+  Rollout desk(ctx, sim);
+  desk.fresh.Unregister();
+  desk.Ask(CreateTopicRequest("U", 1));
+  for (const auto& [topic, tag] : {std::pair("T", "B"), {"U", "A"}, {"T", "A"}}) {
+    Send(desk.client, desk.broker,
+         {.topic = kRetries,
+          .body = std::string(topic) + tag,
+          .properties = Property("RETRY_TOPIC", topic) + Property("TAGS", tag)});
+  }
+  desk.Wait(seconds(62));
+  EXPECT_THAT(desk.old.PullRetries(), ElementsAre("TA"));
+  EXPECT_EQ(Dropped(desk.client, desk.broker), (DropCounts{{"no_member_selects", 2}}));
 }
 
 // MEMBERS-1.
@@ -217,8 +316,7 @@ SIM_TEST(DifferingMembers, AreToldApartByTheirTagsAndNotByTheHashes) {
   desk.fresh.Subscribe("BB");
   desk.PutAll({"Aa0", "BB1"});
   EXPECT_THAT(desk.old.Pull(), ElementsAre("Aa0"));
-  desk.old.Commit();
-  EXPECT_EQ(desk.Offset(), 1);
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("BB1"));
 }
 
 // MEMBERS-5.
@@ -235,18 +333,51 @@ SIM_TEST(DifferingMembers, MayHaveSqlFilters) {
   EXPECT_THAT(desk.fresh.Pull(), ElementsAre("A1"));
 }
 
-// MEMBERS-3, MEMBERS-4, MEMBERS-6.
-SIM_TEST(DifferingMembers, AreKnownAfterARestartBeforeTheirHeartbeats) {
+// MEMBERS-7, MEMBERS-9.
+SIM_TEST(DifferingMembers, KeepTheirSharesThroughARestart) {
   Rollout desk(ctx, sim);
   desk.PutAll({"B0", "A1"});
   desk.old.Pull();
+  desk.old.Commit();
   desk.Restart();
   desk.PutAll({"B2", "A3"});
+  EXPECT_THAT(desk.old.Pull(), IsEmpty());
+  EXPECT_EQ(desk.old.last.response_code(), ResponseCode::kSubscriptionNotLatest);
+  desk.old.Commit();
+  desk.old.Subscribe("A");
   EXPECT_THAT(desk.old.Pull(), ElementsAre("A3"));
   desk.old.Commit();
-  EXPECT_EQ(desk.Offset(), 0);
   desk.fresh.Subscribe("A || B");
+  desk.fresh.TakeQueue();
   EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B0", "B2"));
+}
+
+// BROKER-53, seed 9120000063. After a loss the member was sent back to the other set's position,
+// and then asked for its own again and again.
+SIM_TEST(DifferingMembers, GoOnAtTheirOwnPositionsAfterALoss) {
+  Rollout desk(ctx, sim, {{"acceptDataLoss", "true"}});
+  desk.PutAll({"B0", "A1"});
+  desk.old.Pull();
+  desk.old.Commit();
+  desk.old.Disconnect(desk.broker);
+  desk.old.Subscribe("A");
+  desk.PutAll({"A2"});
+  desk.old.TakeQueue();
+  desk.old.Pull();
+  EXPECT_NE(desk.old.last.response_code(), ResponseCode::kPullOffsetMoved);
+}
+
+// MEMBERS-3, MEMBERS-4.
+SIM_TEST(DifferingMembers, AreKnownAfterARestartBeforeTheirHeartbeats) {
+  Rollout desk(ctx, sim);
+  desk.Restart();
+  desk.PutAll({"A0", "B1", "A2"});
+  EXPECT_THAT(desk.old.Pull(), ElementsAre("A0"));
+  desk.old.Subscribe("A");
+  EXPECT_THAT(desk.old.Pull(), IsEmpty());
+  desk.fresh.Subscribe("A || B");
+  EXPECT_THAT(desk.old.Pull(), ElementsAre("A2"));
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B1"));
 }
 
 // MEMBERS-4.
@@ -271,18 +402,28 @@ SIM_TEST(DifferingMembers, LeaveNoSubscriptionBehind) {
   EXPECT_THAT(desk.old.Pull(), ElementsAre("A0"));
 }
 
-// MEMBERS-2, MEMBERS-16.
+// MEMBERS-2, MEMBERS-16, MEMBERS-17.
 SIM_TEST(DifferingMembers, AFilterOutlastsItsMemberForTheGraceTime) {
   Rollout desk(ctx, sim);
   desk.fresh.Disconnect(desk.broker);
   desk.PutAll({"B0", "A1"});
-  desk.Wait(seconds(55));
-  desk.old.Pull();
-  desk.old.Commit();
-  desk.Wait(seconds(2));
+  const auto consume_for = [&](int count) {
+    for (int second = 0; second < count; ++second) {
+      desk.old.Pull();
+      desk.old.Commit();
+      desk.Wait(seconds(1));
+    }
+  };
+  consume_for(55);
   EXPECT_EQ(desk.Offset(), 0);
+  EXPECT_THAT(desk.Differences(),
+              ElementsAre(wire::TopicDifference{
+                  .topic = "T",
+                  .filters = {{.expression = "A", .member_count = 1, .client_ids = {"old"}},
+                              {.expression = "A || B"}},
+                  .owed_count = 1}));
   EXPECT_THAT(Dropped(desk.client, desk.broker), IsEmpty());
-  desk.Wait(seconds(6));
+  consume_for(10);
   EXPECT_EQ(desk.Offset(), 2);
   EXPECT_EQ(Dropped(desk.client, desk.broker), (DropCounts{{"no_member_selects", 1}}));
 }
@@ -297,171 +438,34 @@ SIM_TEST(DifferingMembers, AGroupThatHasStoppedStartsWithoutItsFormerFilter) {
   EXPECT_THAT(desk.Differences(), IsEmpty());
 }
 
-// MEMBERS-6.
-SIM_TEST(DifferingMembers, AreOwedNothingBeforeAReset) {
+// MEMBERS-7.
+SIM_TEST(DifferingMembers, AllFollowAnOperatorsCommit) {
   Rollout desk(ctx, sim);
   desk.PutAll({"B0", "A1"});
   desk.old.Pull();
-  desk.old.Commit();
   RemotingCommand skip = CommitRequest("G", "T", 0, 2);
   skip.ext_fields.Set(wire::kByOperatorField, "true");
   desk.Ask(std::move(skip));
-  desk.MakePushConsumer();
-  desk.old.Commit();
-  desk.Wait(seconds(5));
   EXPECT_EQ(desk.Offset(), 2);
-  EXPECT_THAT(desk.fresh.sent, IsEmpty());
+  EXPECT_THAT(desk.fresh.Pull(), IsEmpty());
+  EXPECT_EQ(desk.fresh.next, 2);
 }
 
-// MEMBERS-6, HA-43.
-SIM_TEST(OwedMessages, HoldBackTheOffsetsThatASlaveHasTaken) {
-  ConsumerOffsets at_master(sim.runtime().clock());
-  ConsumerOffsets at_slave(sim.runtime().clock());
-  OwedMessages owed(at_master, sim.runtime().clock());
-  const OwedChange change{.add = {{.queue = {"G", "T", 0}, .offsets = {4}}}};
-  owed.Apply(owed.Encode(change).json, {}).value();
-  at_slave.Commit("G", "T", 0, QueueOffset{9});
-  at_slave.Commit("G", "T", 1, QueueOffset{9});
-  owed.RaiseOffsetsToThoseOfSlave(at_slave.UnloggedToJson()).value();
-  EXPECT_EQ(at_master.Find("G", "T", 0), QueueOffset{4});
-  EXPECT_EQ(at_master.Find("G", "T", 1), QueueOffset{9});
-}
-
-// MEMBERS-6, MEMBERS-12: a full table empties again.
-SIM_TEST(OwedMessages, OfADeletedGroupAreForgotten) {
-  Rollout desk(ctx, sim, {{"maxOwedMessages", "10"}});
-  desk.PutAll({"B0"});
-  desk.old.Pull();
-  desk.Ask(RawRequest(RequestCode::kDeleteSubscriptionGroup, {{"groupName", "G"}}));
-  desk.Wait(seconds(2));
-  desk.old.Subscribe("A");
-  desk.PutAll({"B1"});
-  desk.old.Pull();
-  EXPECT_THAT(Dropped(desk.client, desk.broker), IsEmpty());
-  EXPECT_EQ(desk.Differences().at(0).owed_count, 1);
-}
-
-// MEMBERS-6, META-4: the group's record waits for a NameServer that does not respond (POP-25).
-SIM_TEST(OwedMessages, OfAGroupWithoutARecordOutlastARestart) {
-  PopDesk desk(ctx, sim, {{"namesrvAddr", "10.9.9.9:9876"}});
-  desk.Ask(CreateTopicRequest(kRetries, 1));
-  desk.Put("B0", Property("TAGS", "B"));
-  TestMember old(desk, sim, "old");
-  TestMember fresh(desk, sim, "new");
-  old.Subscribe("A");
-  fresh.Subscribe("B");
-  EXPECT_THAT(old.Pull(), IsEmpty());
-  desk.KillAndStart();
-  desk.Wait(seconds(2));
-  const RemotingCommand groups =
-      desk.Ask(wire::MakeRequest(RequestCode::kGetAllSubscriptionGroupConfig));
-  ASSERT_FALSE(groups.body.text().contains(R"("G")"));
-
-  fresh.Disconnect(desk.broker);
-  fresh.type = wire::ConsumeType::kPassively;
-  fresh.Subscribe("B");
-  desk.Wait(seconds(5));
-  EXPECT_THAT(fresh.sent, ElementsAre("B0"));
-}
-
-// BROKER-51: after a power cut the table's file may be ahead of the log.
-SIM_TEST(OwedMessages, BeyondTheEndOfTheQueueAreForgottenBeforeTheBrokerServes) {
+// MEMBERS-10: the new members are the first that lock.
+SIM_TEST(OrderedMembers, BeginBeforeWhatTheirSetsHaveLeft) {
   Rollout desk(ctx, sim);
-  desk.PutAll({"B0", "B1"});
-  ASSERT_TRUE(desk.broker.StopAndWait(ctx));
-  EditSavedTable(desk.broker, "owedMessages",
-                 R"({"owed":[{"group":"G","offsets":[1,2,3],"queueId":0,"topic":"T"}]})");
-  ASSERT_TRUE(desk.broker.StartAndWait(ctx));
-  desk.broker.Kill();
-  desk.broker.disk().CutPowerLosingEverythingPending();
-  const std::string durable = SavedTable(desk.broker, "owedMessages");
-  EXPECT_THAT(wire::FromJsonFile<OwedChange>(durable).value().add.at(0).offsets, ElementsAre(1));
-}
-
-// MEMBERS-8.
-SIM_TEST(OwedDelivery, SendsToAPushConsumerThatOwnsNoQueue) {
-  Rollout desk(ctx, sim);
-  desk.MakePushConsumer();
-  desk.fresh.listener = "0";  // as Go's client writes CR_SUCCESS
-  desk.PutAll({"B0", "A1", "B2"});
-  desk.old.Pull();
+  desk.PutAll({"B0", "A1"});
+  EXPECT_THAT(desk.old.Pull(), ElementsAre("A1"));
+  desk.old.LockQueue();
   desk.old.Commit();
-  desk.Wait(seconds(1));
-  EXPECT_THAT(desk.fresh.sent, ElementsAre("B0", "B2"));
-  EXPECT_EQ(desk.Offset(), 3);
-  desk.Restart();
-  desk.MakePushConsumer();
-  desk.Wait(seconds(40));
-  EXPECT_THAT(desk.fresh.sent, SizeIs(2));
-}
-
-// MEMBERS-8, MEMBERS-11.
-SIM_TEST(OwedDelivery, RetriesAFailedMessageOnlyAtAMemberThatSelectsIt) {
-  Rollout desk(ctx, sim);
-  desk.MakePushConsumer();
-  desk.fresh.listener = R"("CR_LATER")";
-  desk.PutAll({"B0"});
   desk.old.Pull();
-  desk.old.Commit();
-  desk.Wait(seconds(12));
-  EXPECT_EQ(desk.Offset(), 1);
-  desk.fresh.listener = R"("CR_SUCCESS")";
-  desk.old.next = 0;
-  EXPECT_THAT(desk.old.Pull(kRetries), IsEmpty());
-  desk.old.Commit(kRetries);
-  desk.Wait(seconds(1));
-  EXPECT_THAT(desk.fresh.sent, ElementsAre("B0", "B0"));
-  EXPECT_EQ(desk.Offset(kRetries), 1);
-}
-
-// MEMBERS-8.
-SIM_TEST(OwedDelivery, KeepsWhatAMemberRefusesAndPauses) {
-  Rollout desk(ctx, sim);
-  desk.MakePushConsumer();
-  desk.fresh.listener.clear();
-  desk.PutAll({"B0", "B1"});
-  desk.old.Pull();
-  desk.old.Commit();
-  desk.Wait(seconds(50));
-  EXPECT_THAT(desk.fresh.sent, ElementsAre("B0"));
+  EXPECT_EQ(desk.old.next, 0);
   EXPECT_EQ(desk.Offset(), 0);
-  desk.fresh.listener = R"("CR_SUCCESS")";
-  desk.Wait(seconds(45));
-  EXPECT_THAT(desk.fresh.sent, ElementsAre("B0", "B0", "B1"));
-}
-
-// MEMBERS-8.
-SIM_TEST(OwedDelivery, SendsNothingFromATopicThatCannotBeRead) {
-  Rollout desk(ctx, sim);
-  desk.PutAll({"B0"});
-  desk.old.Pull();
-  desk.Ask(CreateTopicRequest("T", 2, /*perm=*/2));
-  desk.MakePushConsumer();
-  desk.Wait(seconds(40));
-  EXPECT_THAT(desk.fresh.sent, IsEmpty());
-}
-
-// MEMBERS-9.
-SIM_TEST(OwedDelivery, SendsAMemberBackThatHasChangedItsFilter) {
-  Rollout desk(ctx, sim);
-  desk.PutAll({"A0", "B1", "A2"});
-  desk.old.Pull();
-  desk.old.Commit();
-  desk.old.Subscribe("A || B");
-  EXPECT_THAT(desk.old.Pull(), IsEmpty());
-  desk.old.Commit();
-  desk.Wait(seconds(1));
-  desk.old.Pull();
-  EXPECT_EQ(desk.old.last.response_code(), ResponseCode::kPullOffsetMoved);
-  EXPECT_THAT(desk.old.Pull(), ElementsAre("B1"));
-  desk.old.Commit();
-  EXPECT_EQ(desk.Offset(), 3);
 }
 
 // MEMBERS-10.
 SIM_TEST(OrderedMembers, WaitBeforeAMessageForAnother) {
   Rollout desk(ctx, sim);
-  desk.MakePushConsumer();
   desk.old.LockQueue();
   desk.PutAll({"A0", "B1", "A2"});
   EXPECT_THAT(desk.old.Pull(), ElementsAre("A0"));
@@ -475,7 +479,6 @@ SIM_TEST(OrderedMembers, WaitBeforeAMessageForAnother) {
   EXPECT_THAT(desk.Differences().at(0).blocked_queue_ids, ElementsAre(0));
   desk.fresh.TakeQueue();
   EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B1", "A2"));
-  EXPECT_THAT(desk.fresh.sent, IsEmpty());
   EXPECT_THAT(desk.Differences().at(0).blocked_queue_ids, IsEmpty());
 }
 
@@ -497,14 +500,11 @@ SIM_TEST(OrderedMembers, WaitOnceAndThenMakeDeadLetters) {
 // MEMBERS-10, seed 37390640075.
 SIM_TEST(OrderedMembers, StayOrderedBetweenTwoHoldersOfTheirLocks) {
   Rollout desk(ctx, sim);
-  desk.MakePushConsumer();
   desk.old.LockQueue();
   desk.old.UnlockQueue();
   desk.Wait(seconds(1));
   desk.PutAll({"A0", "B1", "A2"});
   EXPECT_THAT(desk.old.Pull(), ElementsAre("A0"));
-  desk.Wait(seconds(2));
-  EXPECT_THAT(desk.fresh.sent, IsEmpty());
 }
 
 // MEMBERS-10, MEMBERS-16: a tag is removed.
@@ -518,15 +518,6 @@ SIM_TEST(OrderedMembers, ReportWhatTheyHaveWaitedForInVain) {
   desk.PutAll({"B3"});
   EXPECT_THAT(desk.old.Pull(), ElementsAre("A1"));
   EXPECT_EQ(Dropped(desk.client, desk.broker), (DropCounts{{"no_member_selects", 2}}));
-}
-
-// MEMBERS-12.
-SIM_TEST(DifferingMembers, MakeDeadLettersOfWhatTheTableHasNoRoomFor) {
-  Rollout desk(ctx, sim, {{"maxOwedMessages", "20"}});
-  desk.PutAll({"B0", "B1", "B2", "A3"});
-  EXPECT_THAT(desk.old.Pull(), ElementsAre("A3"));
-  EXPECT_EQ(desk.Differences().at(0).owed_count, 2);
-  EXPECT_THAT(desk.DeadLetters(), ElementsAre("B2"));
 }
 
 // MEMBERS-13.
@@ -567,18 +558,18 @@ SIM_TEST(DifferingMembers, PullAtTheBrokerUntilNothingIsOwed) {
   EXPECT_EQ(pull_of_filter_server("FILTERSRV_CONSUMER"), ResponseCode::kServiceNotAvailable);
 }
 
-// MEMBERS-14: the messages of U are too old to be in memory, so a new group begins at its end.
-SIM_TEST(DifferingMembers, BeginInTheQueuesOfANewTopicThatNoMemberReadsYet) {
-  Rollout desk(ctx, sim, {{"accessMessageInMemoryMaxRatio", "0"}});
-  Send(desk.client, desk.broker, {.topic = "U"});
-  desk.fresh.type = wire::ConsumeType::kPassively;
-  desk.fresh.Subscribe("*", "U");
-  desk.Wait(seconds(1));
-  Send(desk.client, desk.broker, {.topic = "U"});
-  EXPECT_EQ(desk.Offset("U"), 1);
-  EXPECT_THAT(desk.Differences().at(1).unsubscribed_client_ids, ElementsAre("old"));
-  EXPECT_EQ(desk.old.Pull(), Bodies());
-  EXPECT_EQ(desk.old.last.response_code(), ResponseCode::kPullNotFound);
+// POP-19: the new member has left B0 unacknowledged, and is rolled back.
+SIM_TEST(PoppingMembers, GoOnBehindAMessageWhoseFilterIsGone) {
+  Rollout desk(ctx, sim);
+  desk.PutAll({"B0"}, Property("__SHARDINGKEY", "x"));
+  EXPECT_THAT(desk.PopBodies({.exp = "A || B", .order = true}), ElementsAre("B0"));
+  desk.PutAll({"A1"}, Property("__SHARDINGKEY", "x"));
+  desk.fresh.Unregister();
+  desk.Wait(seconds(11));
+  EXPECT_THAT(desk.PopBodies({.exp = "A", .order = true}), IsEmpty());
+  desk.Wait(seconds(52));
+  EXPECT_THAT(desk.PopBodies({.exp = "A", .order = true}), ElementsAre("A1"));
+  EXPECT_EQ(Dropped(desk.client, desk.broker), (DropCounts{{"no_member_selects", 1}}));
 }
 
 // MEMBERS-15.
@@ -647,28 +638,22 @@ SIM_TEST(PoppingMembers, LeaveAMessageThoughNoHeartbeatHasNamedTheirFilter) {
 }
 
 // MEMBERS-5.
-SIM_TEST(DifferingMembers, APullWhoseFilterNoHeartbeatHasNamedLeavesMessagesOwed) {
+SIM_TEST(DifferingMembers, APullWhoseFilterNoHeartbeatHasNamedPassesNothingOfTheOthers) {
   Rollout desk(ctx, sim);
   desk.old.Subscribe("A || B");
   desk.PutAll({"A0", "B1", "A2"});
-  RemotingCommand pull = PullRequestOf({.topic = "T"});
-  pull.ext_fields.Set("subscription", "A");
-  EXPECT_THAT(BodiesOf(desk.Ask(std::move(pull))), ElementsAre("A0", "A2"));
-  EXPECT_EQ(desk.client.CodeOf(desk.broker, CommitRequest("G", "T", 0, 3)), ResponseCode::kSuccess);
-  EXPECT_EQ(desk.Offset(), 1);
+  const RemotingCommand pulled = desk.Ask(PullRequestOf({.subscription = "A"}));
+  EXPECT_THAT(BodiesOf(pulled), ElementsAre("A0"));
+  EXPECT_EQ(Number(pulled, "nextBeginOffset"), 1);
 }
 
-// MEMBERS-7. A member discards a response when its filter has changed during the pull.
-SIM_TEST(DifferingMembers, AMessageStaysOwedIfItsReaderPullsAgainAndPassesIt) {
+// MEMBERS-7. A member's pull may overtake its heartbeat.
+SIM_TEST(DifferingMembers, APullWithAnotherFilterThanItsSetWaitsForTheHeartbeat) {
   Rollout desk(ctx, sim);
   desk.PutAll({"B0", "A1"});
-  EXPECT_THAT(desk.old.Pull(), ElementsAre("A1"));
-  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B0", "A1"));
-  RemotingCommand again = PullRequestOf({.topic = "T"});
-  again.ext_fields.Set("subscription", "A");
-  EXPECT_THAT(BodiesOf(desk.fresh.Ask(desk.broker, std::move(again))), ElementsAre("A1"));
-  desk.fresh.Commit();
-  EXPECT_EQ(desk.Offset(), 0);
+  desk.old.Pull();
+  EXPECT_EQ(desk.fresh.CodeOf(desk.broker, PullRequestOf({.subscription = "A"})),
+            ResponseCode::kSubscriptionNotLatest);
 }
 
 // MEMBERS-15, MEMBERS-16.

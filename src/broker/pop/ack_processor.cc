@@ -58,7 +58,7 @@ Result<const Lease*> AckProcessor::Find(const Receipt& receipt) {
     return Fail(ErrorCode::kNotFound, fmt::format("offset {} of queue {} of {}: {}", receipt.offset,
                                                   receipt.queue.queue_id, receipt.queue.key, why));
   };
-  const PopQueue* queue = leases_.Find(receipt.queue.key, receipt.queue.queue_id);
+  const PopQueue* queue = cursors_.LeasesOf(receipt.queue.key, receipt.queue.queue_id);
   if (queue == nullptr || receipt.pop_time < queue->begun()) {
     return invalid("the handle is from before a reset or a deletion, or of another consumer group");
   }
@@ -109,13 +109,13 @@ Result<void> AckProcessor::Acknowledge(const Receipt& receipt) {
 void AckProcessor::SubmitAcks() {
   if (acked_offsets_.empty()) return;
   RMQ_ASSERT(acked_offsets_.size() <= kMostDoneOfOneChange);
-  RMQ_ASSERT(leases_.Find(acked_queue_.key, acked_queue_.queue_id) != nullptr);
-  leases_.Submit({.key = acked_queue_.key,
-                  .queue_id = acked_queue_.queue_id,
-                  .begun = leases_.Find(acked_queue_.key, acked_queue_.queue_id)->begun(),
-                  .done = acked_offsets_});
+  RMQ_ASSERT(cursors_.LeasesOf(acked_queue_.key, acked_queue_.queue_id) != nullptr);
+  cursors_.Submit({.key = acked_queue_.key,
+                   .queue_id = acked_queue_.queue_id,
+                   .begun = cursors_.LeasesOf(acked_queue_.key, acked_queue_.queue_id)->begun(),
+                   .done = acked_offsets_});
   RMQ_SIM_ASSERT(std::ranges::none_of(acked_offsets_, [&](int64_t offset) {
-    return leases_.Find(acked_queue_.key, acked_queue_.queue_id)->Find(offset) != nullptr;
+    return cursors_.LeasesOf(acked_queue_.key, acked_queue_.queue_id)->Find(offset) != nullptr;
   }));
   acked_offsets_.clear();
   if (std::exchange(acked_in_order_, false)) pops_.Wake(acked_queue_.key);
@@ -255,12 +255,12 @@ Result<bool> AckProcessor::Change(const Receipt& receipt,
     return Fail(ErrorCode::kNotFound, "the message has expired, was purged, or is consumed");
   }
   Lease lease = *found;
-  lease.due = leases_.now() + change.invisible_time + (change.invisible_time > 0 ? 1 : 0);
+  lease.due = cursors_.now() + change.invisible_time + (change.invisible_time > 0 ? 1 : 0);
   lease.holder = lease.attempt_id = 0;
   if (change.suspend.value_or(false) && lease.deliveries > 0) lease.suspended = 1;
-  leases_.Replace(receipt.queue.key, receipt.queue.queue_id, {lease});
-  RMQ_SIM_ASSERT(*leases_.Find(receipt.queue.key, receipt.queue.queue_id)->Find(lease.offset) ==
-                 lease);
+  cursors_.Replace(receipt.queue.key, receipt.queue.queue_id, {lease});
+  RMQ_SIM_ASSERT(
+      *cursors_.LeasesOf(receipt.queue.key, receipt.queue.queue_id)->Find(lease.offset) == lease);
   pops_.Wake(receipt.queue.key);
   return true;
 }
@@ -286,7 +286,7 @@ Answer AckProcessor::ChangeInvisibleTime(Request& request) {
                     .pop_time = handle.pop_time},
                    header));
     // Apache's clients and proxy add the two, and take the handle for expired behind that.
-    answer.invisible_time = leases_.PopTime() - handle.pop_time + header.invisible_time;
+    answer.invisible_time = cursors_.PopTime() - handle.pop_time + header.invisible_time;
     return is_pending;
   }();
   wire::RemotingCommand response =

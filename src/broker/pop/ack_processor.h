@@ -12,7 +12,7 @@
 #include "broker/pop/pop_processor.h"
 #include "broker/pop/pop_target.h"
 #include "broker/stats/traffic_stats.h"
-#include "broker/tables/pop_leases.h"
+#include "broker/tables/cursors.h"
 #include "remoting/dispatcher.h"
 #include "store/replicated_log.h"
 #include "wire/receipt_handle.h"
@@ -23,10 +23,10 @@ namespace rmq::broker {
 class AckProcessor {
  public:
   // All outlive it.
-  AckProcessor(runtime::Clock& clock, PopLeases& leases, PopProcessor& pops, TrafficStats& traffic,
+  AckProcessor(runtime::Clock& clock, Cursors& cursors, PopProcessor& pops, TrafficStats& traffic,
                remoting::Dispatcher& dispatcher, const store::ReplicatedLog& log)
       : clock_(clock),
-        leases_(leases),
+        cursors_(cursors),
         pops_(pops),
         traffic_(traffic),
         dispatcher_(dispatcher),
@@ -67,7 +67,7 @@ class AckProcessor {
   Answer AnswerAtCommit(Request& request, wire::RemotingCommand response);
 
   runtime::Clock& clock_;
-  PopLeases& leases_;
+  Cursors& cursors_;
   PopProcessor& pops_;
   TrafficStats& traffic_;
   remoting::Dispatcher& dispatcher_;

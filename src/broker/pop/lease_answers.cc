@@ -40,7 +40,7 @@ Result<void> LeaseAnswers::CheckRoom() const {
     return Fail(ErrorCode::kResourceExhausted,
                 fmt::format("{} pops and acks wait for the disk or the replicas", count_));
   }
-  return leases_.CheckRoom();
+  return cursors_.CheckRoom();
 }
 
 void LeaseAnswers::Add(Waiting answer) {
@@ -52,16 +52,16 @@ void LeaseAnswers::Add(Waiting answer) {
 }
 
 void LeaseAnswers::Add(size_t count, size_t size_bytes, Reply reply) {
-  RMQ_ASSERT(entries_.empty() || entries_.back().number <= leases_.last_number());
+  RMQ_ASSERT(entries_.empty() || entries_.back().number <= cursors_.last_number());
   count_ += count;
   size_bytes_ += size_bytes;
-  entries_.push_back({.number = leases_.last_number(),
+  entries_.push_back({.number = cursors_.last_number(),
                       .deadline = executor_.Now() + kLeaseCommitTimeout,
                       .count = count,
                       .size_bytes = size_bytes,
                       .reply = std::move(reply)});
   // A pop that has read the disk comes after some of its changes are committed.
-  if (!leases_.has_backlog()) return Logged(leases_.last_number(), {});
+  if (!cursors_.has_backlog()) return Logged(cursors_.last_number(), {});
   if (!timeout_.armed()) RefuseLate();
 }
 
@@ -72,8 +72,8 @@ void LeaseAnswers::Logged(uint64_t number, const Result<void>& outcome) {
 void LeaseAnswers::AnswerFirst(const Result<void>& outcome) {
   Entry first = std::move(entries_.front());
   // POP-2: a success is not reported while its last change lacks a committed record.
-  RMQ_ASSERT(!outcome.has_value() || first.number < leases_.last_number() ||
-             !leases_.has_backlog());
+  RMQ_ASSERT(!outcome.has_value() || first.number < cursors_.last_number() ||
+             !cursors_.has_backlog());
   entries_.pop_front();
   count_ -= first.count;
   size_bytes_ -= first.size_bytes;

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/common/answers.h"
-#include "broker/tables/pop_leases.h"
+#include "broker/tables/cursors.h"
 #include "runtime/executor.h"
 
 namespace rmq::broker {
@@ -23,17 +23,17 @@ class LeaseAnswers {
   };
 
   // Both outlive it.
-  LeaseAnswers(runtime::Executor& executor, const PopLeases& leases)
-      : executor_(executor), leases_(leases), timeout_(executor) {}
+  LeaseAnswers(runtime::Executor& executor, const Cursors& cursors)
+      : executor_(executor), cursors_(cursors), timeout_(executor) {}
 
-  // As PopLeases::CheckRoom, and fails also if too many answers wait or the session ends.
+  // As Cursors::CheckRoom, and fails also if too many answers wait or the session ends.
   [[nodiscard]] Result<void> CheckRoom() const;
   // Answers when all changes that were submitted so far are committed.
   void Add(Waiting answer);
   // The same for `count` requests that `reply` answers, and for which it keeps `size_bytes`.
   using Reply = UniqueFunction<void(const Result<void>& outcome)>;
   void Add(size_t count, size_t size_bytes, Reply reply);
-  // From PopLeases::Listener.
+  // From Cursors::Listener.
   void Logged(uint64_t number, const Result<void>& outcome);
   // Waits for the commits until `ctx` ends, and refuses what is left and what comes later.
   void Finish(Context& ctx);
@@ -53,7 +53,7 @@ class LeaseAnswers {
   void RefuseLate();
 
   runtime::Executor& executor_;
-  const PopLeases& leases_;
+  const Cursors& cursors_;
   std::deque<Entry> entries_;
   size_t count_ = 0;
   size_t size_bytes_ = 0;

@@ -32,7 +32,7 @@ void LeaseHolders::Add(uint32_t holder, int64_t period_ms) {
 
 GracePeriods::Removals LeaseHolders::Renew(const std::vector<uint32_t>& holders,
                                            int64_t period_ms) {
-  const int64_t now = leases_.now();
+  const int64_t now = cursors_.now();
   std::vector<std::string> names;
   for (const uint32_t holder : holders) {
     if (!holders_.contains(holder)) continue;
@@ -52,8 +52,8 @@ void LeaseHolders::SetTimes(uint32_t holder, const Holder& times) {
 }
 
 void LeaseHolders::ForEachHeldLease(const std::function<void(uint32_t holder)>& visit) const {
-  for (const auto& [key, queues] : leases_.all()) {
-    for (const auto& [id, queue] : queues.by_id) {
+  for (const auto& [key, queues] : cursors_.popped()) {
+    for (const auto& [id, queue] : queues->popped()) {
       for (const Lease& lease : queue.pending()) {
         if (lease.holder != 0) visit(lease.holder);
       }
@@ -62,7 +62,7 @@ void LeaseHolders::ForEachHeldLease(const std::function<void(uint32_t holder)>& 
 }
 
 void LeaseHolders::ResumeGracePeriods() {
-  const int64_t now = leases_.now();
+  const int64_t now = cursors_.now();
   ForEachHeldLease([&](uint32_t holder) {
     if (holders_.contains(holder)) return;
     const nanoseconds left =
@@ -77,14 +77,14 @@ Result<void> LeaseHolders::ListGracePeriods(Context& ctx, GracePeriods::List& li
   bool is_any_overdue = false;
   RMQ_TRY(ForEachInSteps(ctx, holders_, [&](uint32_t, const Holder& times) {
     RMQ_ASSERT(times.until >= next_lapse_);
-    is_any_overdue |= times.overdue_from <= leases_.now();
+    is_any_overdue |= times.overdue_from <= cursors_.now();
   }));
   if (!is_any_overdue) return {};
-  return ForEachInSteps(ctx, leases_.all(),
-                        [&](const std::string&, const PopLeases::Queues& queues) {
-                          const int64_t now = leases_.now();
+  return ForEachInSteps(ctx, cursors_.popped(),
+                        [&](const std::string&, const Cursors::Queues* queues) {
+                          const int64_t now = cursors_.now();
                           uint32_t last = 0;
-                          for (const auto& [id, queue] : queues.by_id) {
+                          for (const auto& [id, queue] : queues->popped()) {
                             for (const Lease& lease : queue.pending()) {
                               if (std::exchange(last, lease.holder) == lease.holder) continue;
                               const auto holder = holders_.find(lease.holder);
@@ -94,26 +94,26 @@ Result<void> LeaseHolders::ListGracePeriods(Context& ctx, GracePeriods::List& li
                                        {.left = milliseconds(holder->second.until - now)});
                             }
                           }
-                          ctx.Spend(queues.pending_count);
+                          ctx.Spend(queues->lease_count);
                         });
 }
 
 void LeaseHolders::Run(Context& ctx) {
   while (ctx.Check().has_value()) {
-    if (next_lapse_ > leases_.now()) {
-      Context until = ctx.WithDeadline(next_lapse_ == INT64_MAX
-                                           ? kNever
-                                           : ctx.Now() + milliseconds(next_lapse_ - leases_.now()));
+    if (next_lapse_ > cursors_.now()) {
+      Context until = ctx.WithDeadline(
+          next_lapse_ == INT64_MAX ? kNever
+                                   : ctx.Now() + milliseconds(next_lapse_ - cursors_.now()));
       static_cast<void>(lapses_sooner_.Wait(until));
       continue;
     }
-    if (leases_.CheckRoom().has_value()) EndLapsed();
+    if (cursors_.CheckRoom().has_value()) EndLapsed();
     static_cast<void>(ctx.SleepFor(kPauseBetweenLapses));
   }
 }
 
 void LeaseHolders::EndLapsed() {
-  const int64_t now = leases_.now();
+  const int64_t now = cursors_.now();
   std::set<uint32_t> lapsed;
   next_lapse_ = INT64_MAX;
   for (const auto& [holder, times] : holders_) {
@@ -135,13 +135,13 @@ void LeaseHolders::EndLapsed() {
 
 void LeaseHolders::ReleaseAfterLoss() {
   // While records fail, these changes wait in the backlog.
-  Release([](uint32_t) { return true; }, leases_.now() + kPeriodAtNewMasterMs);
+  Release([](uint32_t) { return true; }, cursors_.now() + kPeriodAtNewMasterMs);
 }
 
 // The leases of the chosen holders become ordinary ones, which end at `due` at the latest.
 void LeaseHolders::Release(const std::function<bool(uint32_t)>& is_chosen, int64_t due) {
-  for (const auto& [key, queues] : leases_.all()) {
-    for (const auto& [id, queue] : queues.by_id) {
+  for (const auto& [key, queues] : cursors_.popped()) {
+    for (const auto& [id, queue] : queues->popped()) {
       std::vector<Lease> ended;
       for (Lease lease : queue.pending()) {
         if (lease.holder == 0 || !is_chosen(lease.holder)) continue;
@@ -150,7 +150,7 @@ void LeaseHolders::Release(const std::function<bool(uint32_t)>& is_chosen, int64
         ended.push_back(lease);
       }
       if (ended.empty()) continue;
-      leases_.Replace(key, id, ended);
+      cursors_.Replace(key, id, ended);
       RMQ_SIM_ASSERT(std::ranges::all_of(
           ended, [&](const Lease& lease) { return *queue.Find(lease.offset) == lease; }));
       due_(key);

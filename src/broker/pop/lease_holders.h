@@ -8,17 +8,17 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/tables/cursors.h"
 #include "broker/tables/grace_periods.h"
-#include "broker/tables/pop_leases.h"
 
 namespace rmq::broker {
 
 class LeaseHolders {
  public:
   // `due` is told each "topic@group" that has got due messages. The tables outlive it.
-  LeaseHolders(PopLeases& leases, GracePeriods& grace_periods,
+  LeaseHolders(Cursors& cursors, GracePeriods& grace_periods,
                std::function<void(std::string_view key)> due)
-      : leases_(leases), grace_periods_(grace_periods), due_(std::move(due)) {}
+      : cursors_(cursors), grace_periods_(grace_periods), due_(std::move(due)) {}
 
   // `holder` has got leases. Holders are NameHash values.
   void Add(uint32_t holder, int64_t period_ms);
@@ -47,7 +47,7 @@ class LeaseHolders {
   void EndLapsed();
   void Release(const std::function<bool(uint32_t)>& is_chosen, int64_t due);
 
-  PopLeases& leases_;
+  Cursors& cursors_;
   GracePeriods& grace_periods_;
   std::function<void(std::string_view)> due_;
   std::map<uint32_t, Holder> holders_;

@@ -58,7 +58,7 @@ void LiteReaders::Scan(const PopRequest& pop, const wire::LiteGroup& settings, R
     return;
   }
   ForEachLiteQueue(nullptr, store_, settings.parent, [&](const store::QueueInfo& queue) {
-    if (metadata_.offsets().Find(group, queue.topic, 0) < queue.max) {
+    if (metadata_.cursors().OffsetOf(group, queue.topic, 0) < queue.max) {
       reader.Add(wire::LiteTopicOfQueue(queue.topic));
     }
   }).value();
@@ -178,13 +178,13 @@ void LiteReaders::Schedule(const std::string& key, int64_t due) {
   due_.emplace(key, due);
   const auto entry = schedule_.emplace(due, key).first;
   if (entry != schedule_.begin() && next_due_.armed()) return;
-  const int64_t wait = std::max<int64_t>(schedule_.begin()->first - metadata_.leases().now(), 1);
+  const int64_t wait = std::max<int64_t>(schedule_.begin()->first - metadata_.cursors().now(), 1);
   next_due_.Disarm();
   next_due_.Arm(self_.runtime.clock().Now() + milliseconds(wait), [this] { ExamineDue(); });
 }
 
 void LiteReaders::ExamineDue() {
-  const int64_t now = metadata_.leases().now();
+  const int64_t now = metadata_.cursors().now();
   while (!schedule_.empty()) {
     const auto [due, key] = *schedule_.begin();
     Schedule(key, INT64_MAX);

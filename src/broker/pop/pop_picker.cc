@@ -10,7 +10,7 @@
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "broker/consume/selectors.h"
-#include "broker/members/owed_rules.h"
+#include "broker/members/member_rules.h"
 #include "wire/java_hash.h"
 #include "wire/light_queues.h"
 #include "wire/message_properties.h"
@@ -124,56 +124,28 @@ std::vector<PopTarget> PopPicker::Targets(const Header& pop) {
 // --- the states of the queues ---
 
 // POP-4.
-Result<QueueOffset> PopPicker::StartOf(Context& ctx, const Header& pop, const PopTarget& target,
-                                       std::optional<WallTime> start_elsewhere) {
-  const QueueOffset min = store_.MinOffset(target.topic, target.queue_id).value_or(QueueOffset{});
-  const QueueOffset max = store_.MaxOffset(target.topic, target.queue_id).value_or(QueueOffset{});
-  RMQ_SIM_ASSERT(min <= max);
-  const auto committed =
-      metadata_.offsets().Find(pop.consumer_group, target.topic, target.queue_id);
-  if (committed.has_value()) return std::clamp(*committed, min, max);
-  // A queue that an operator has added has no message from before the group's first pop.
-  const bool is_known = starts_.HasBegun(pop.consumer_group, target.topic);
-  if (min == max || is_known || pop.init_mode == wire::kInitAtFirst ||
-      wire::IsRetryTopic(target.topic)) {
-    return min;
+Result<QueueOffset> PopPicker::StartOf(Context& ctx, const Header& pop, const PopTarget& target) {
+  const CursorStarts::Start start =
+      starts_.StartOf(pop.consumer_group, target.topic, target.queue_id);
+  // As at Apache's broker, the last offset of a pop is that of the last message.
+  QueueOffset at = start.is_open ? start.at + -1 : start.at;
+  if (start.is_open && pop.init_mode == wire::kInitAtFirst) at = QueueOffset{};
+  if (start.is_open && pop.init_mode == wire::kInitAtTime && pop.init_time.has_value()) {
+    RMQ_TRY(at, store_.OffsetByTime(ctx, target.topic, target.queue_id, WallTime{*pop.init_time},
+                                    store::TimeBoundary::kLower));
   }
-  if (start_elsewhere.has_value()) {
-    RMQ_TRY(const bool is_owed,
-            starts_.IsAllAfter(ctx, target.topic, target.queue_id, *start_elsewhere));
-    if (is_owed) return min;
-  }
-  if (min.value > 0) return max + -1;
-  const auto first = store_.UnitAt(ctx, target.topic, target.queue_id, min);
-  if (!first.has_value() && first.error().code() != ErrorCode::kNotFound)
-    return Fail(first.error());
-  return !first.has_value() || store_.InMemory(first->offset) ? min : max + -1;
-}
-
-// POP-26. The other brokers are asked only if the group would skip a message here.
-Result<std::optional<WallTime>> PopPicker::StartElsewhere(Context& ctx, const Header& pop) {
-  if (starts_.HasBegun(pop.consumer_group, pop.topic)) return std::nullopt;
-  starts_.NoteStart(pop.consumer_group, pop.topic);
-  Header of_all = pop;
-  of_all.queue_id = wire::kAllQueues;
-  for (const PopTarget& target : Targets(of_all)) {
-    if (target.has_retries()) continue;
-    RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target, std::nullopt));
-    if (start > store_.MinOffset(target.topic, target.queue_id).value_or(start)) {
-      return starts_.FetchStart(ctx, pop.consumer_group, pop.topic);
-    }
-  }
-  return std::nullopt;
+  return std::clamp(at, store_.MinOffset(target.topic, target.queue_id).value_or(QueueOffset{}),
+                    store_.MaxOffset(target.topic, target.queue_id).value_or(QueueOffset{}));
 }
 
 Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
                               const std::vector<PopTarget>& targets) {
   const auto has_state = [&](const PopTarget& target) {
-    return leases_.Find(target.key, target.queue_id) != nullptr;
+    return cursors_.LeasesOf(target.key, target.queue_id) != nullptr;
   };
   if (std::ranges::all_of(targets, has_state)) return {};
   if (metadata_.topics().IsLightQueue(targets.front().topic)) return BeginLight(ctx, targets);
-  RMQ_TRY(const auto start_elsewhere, StartElsewhere(ctx, pop));
+  RMQ_TRY(starts_.Begin(ctx, pop.consumer_group, pop.topic));
   RMQ_BUGGIFY_PAUSE(ctx, "broker: the first pop of a queue is slow");
   RMQ_TRY(answers_.CheckRoom());
   // No reset and no deletion comes between the look at the offsets and this record.
@@ -188,7 +160,7 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
   std::vector<QueueChange> states;
   for (const PopTarget& target : all) {
     if (has_state(target) || metadata_.topics().Find(target.topic) == nullptr) continue;
-    RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target, start_elsewhere));
+    RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target));
     states.push_back({.key = target.key, .queue_id = target.queue_id, .next = start.value});
   }
   return WriteStates(ctx, std::move(states));
@@ -197,7 +169,8 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
 // LITE-7. The pop that gets the lock first writes the states of all that wait for it.
 Result<void> PopPicker::BeginLight(Context& ctx, const std::vector<PopTarget>& targets) {
   const auto lacks_state = [&](const std::string& key) {
-    return leases_.Find(key, 0) == nullptr && store_.MaxOffset(TopicOfKey(key), 0) > QueueOffset{};
+    return cursors_.LeasesOf(key, 0) == nullptr &&
+           store_.MaxOffset(TopicOfKey(key), 0) > QueueOffset{};
   };
   if (std::ranges::none_of(targets, lacks_state, &PopTarget::key)) return {};
   RMQ_TRY(answers_.CheckRoom());
@@ -209,7 +182,8 @@ Result<void> PopPicker::BeginLight(Context& ctx, const std::vector<PopTarget>& t
     if (!lacks_state(key)) continue;
     const std::string_view queue = TopicOfKey(key);
     const QueueOffset min = *store_.MinOffset(queue, 0);
-    const QueueOffset committed = metadata_.offsets().Find(GroupOfKey(key), queue, 0).value_or(min);
+    const QueueOffset committed =
+        metadata_.cursors().OffsetOf(GroupOfKey(key), queue, 0).value_or(min);
     states.push_back(
         {.key = key, .next = std::clamp(committed, min, *store_.MaxOffset(queue, 0)).value});
   }
@@ -217,7 +191,7 @@ Result<void> PopPicker::BeginLight(Context& ctx, const std::vector<PopTarget>& t
 }
 
 Result<void> PopPicker::WriteStates(Context& ctx, std::vector<QueueChange> states) {
-  const int64_t begun = leases_.PopTime() + 1;
+  const int64_t begun = cursors_.PopTime() + 1;
   for (auto state = states.begin(); state != states.end();) {
     std::vector<QueueChange> part;
     for (size_t size = 0; state != states.end() && size < metadata_.log().max_change_size();) {
@@ -229,64 +203,59 @@ Result<void> PopPicker::WriteStates(Context& ctx, std::vector<QueueChange> state
     RMQ_TRY(answers_.CheckRoom());
     RMQ_TRY(MetadataLog::Await(
         ctx,
-        metadata_.log().Begin({leases_.Encode({.begin = std::move(part)})}, Flush::kAsMessages)));
+        metadata_.log().Begin({cursors_.BeginningLeases(std::move(part))}, Flush::kAsMessages)));
   }
   return {};
 }
 
 int64_t PopPicker::DoneUntil(const std::string& key, int32_t queue_id) const {
-  const std::string_view topic = TopicOfKey(key);
-  const auto max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
-  const auto done_until = std::max(store_.MinOffset(topic, queue_id),
-                                   metadata_.offsets().Find(GroupOfKey(key), topic, queue_id));
-  return std::min(done_until.value_or(QueueOffset{}), max).value;
+  return store_.MinOffset(TopicOfKey(key), queue_id).value_or(QueueOffset{}).value;
 }
 
 void PopPicker::FollowOffsets(const std::string& key, int32_t queue_id) {
-  const PopQueue* queue = leases_.Find(key, queue_id);
+  const PopQueue* queue = cursors_.LeasesOf(key, queue_id);
   if (queue == nullptr) return;
   const int64_t offset = DoneUntil(key, queue_id);
   if (offset <= queue->floor()) return;
-  leases_.Submit({.key = key, .queue_id = queue_id, .begun = queue->begun(), .skip_to = offset});
+  cursors_.Submit({.key = key, .queue_id = queue_id, .begun = queue->begun(), .skip_to = offset});
   RMQ_ASSERT(queue->floor() >= offset);
 }
 
 // POP-10: queues that are popped no more may fill the limit with messages that are done.
 void PopPicker::SweepAtLimit(const std::string& popped_key, Tick now) {
   if (now < next_sweep_) return;
-  if (leases_.pending_count() < self_.config.pop_max_pending &&
-      leases_.PendingCountOf(popped_key) < self_.config.pop_max_pending_per_group) {
+  if (cursors_.lease_count() < self_.config.pop_max_pending &&
+      cursors_.LeaseCountOf(popped_key) < self_.config.pop_max_pending_per_group) {
     return;
   }
   next_sweep_ = now + kPauseBetweenLeaseSweeps;
-  for (const auto& [key, queues] : leases_.all()) {
-    for (const auto& [id, queue] : queues.by_id) {
+  for (const auto& [key, queues] : cursors_.popped()) {
+    for (const auto& [id, queue] : queues->popped()) {
       if (queue.pending_count() > 0) FollowOffsets(key, id);
     }
   }
 }
 
-QueueOffset PopPicker::NextOf(const Header& pop, const PopTarget& target) const {
+QueueOffset PopPicker::NextOf(const PopTarget& target) const {
   const QueueOffset min = store_.MinOffset(target.topic, target.queue_id).value_or(QueueOffset{});
-  const auto committed =
-      metadata_.offsets().Find(pop.consumer_group, target.topic, target.queue_id);
-  const PopQueue* queue = leases_.Find(target.key, target.queue_id);
-  return std::max(
-      {min, committed.value_or(min), QueueOffset{queue == nullptr ? 0 : queue->next()}});
+  const Cursor* cursor = cursors_.Find(target.key, target.queue_id);
+  if (cursor == nullptr || cursor->state() == Cursor::State::kProvisional) return min;
+  const PopQueue* queue = cursor->leases();
+  return std::max(min, QueueOffset{queue == nullptr ? cursor->offset() : queue->next()});
 }
 
 // POP-10.
 int64_t PopPicker::RoomForNew(const Header& pop, const PopTarget& target,
                               const PopQueue& queue) const {
   const int64_t room =
-      std::min(self_.config.pop_max_pending - leases_.pending_count(),
-               self_.config.pop_max_pending_per_group - leases_.PendingCountOf(target.key));
+      std::min(self_.config.pop_max_pending - cursors_.lease_count(),
+               self_.config.pop_max_pending_per_group - cursors_.LeaseCountOf(target.key));
   return IsInOrder(pop, target) ? std::min(room, kOrderLookAhead - queue.pending_count()) : room;
 }
 
 // POP-9.
 PopPicker::Order PopPicker::OrderOf(const Header& pop, const PopQueue& queue) const {
-  const int64_t now = leases_.now();
+  const int64_t now = cursors_.now();
   const PopFilter filter = FilterOf(pop);
   Order order;
   std::set<uint32_t> rejected;  // message groups, each from its first rejected message on
@@ -306,14 +275,14 @@ PopPicker::Order PopPicker::OrderOf(const Header& pop, const PopQueue& queue) co
 }
 
 PopPicker::Outlook PopPicker::Look(const Header& pop, const std::vector<PopTarget>& targets) {
-  const int64_t now = leases_.now();
+  const int64_t now = cursors_.now();
   const PopFilter filter = FilterOf(pop);
   Outlook outlook;
   for (const PopTarget& target : targets) {
     const QueueOffset max = store_.MaxOffset(target.topic, target.queue_id).value_or(QueueOffset{});
-    const int64_t rest = std::max<int64_t>(max - NextOf(pop, target), 0);
+    const int64_t rest = std::max<int64_t>(max - NextOf(target), 0);
     outlook.rest_count += rest;
-    PopQueue* const queue = leases_.Find(target.key, target.queue_id);
+    PopQueue* const queue = cursors_.LeasesOf(target.key, target.queue_id);
     bool has_new = rest > 0;
     int64_t due = INT64_MAX;
     if (queue != nullptr && IsInOrder(pop, target)) {
@@ -378,7 +347,7 @@ Result<void> PopPicker::Pick(Context& ctx, const Header& pop,
 
 Result<void> PopPicker::PickInOrder(Picking& picking, const PopTarget& target) {
   RMQ_ASSERT(IsInOrder(picking.pop, target));
-  const PopQueue* queue = leases_.Find(target.key, target.queue_id);
+  const PopQueue* queue = cursors_.LeasesOf(target.key, target.queue_id);
   if (queue == nullptr) return {};
   const int64_t begun = queue->begun();
   Order order = OrderOf(picking.pop, *queue);
@@ -396,7 +365,7 @@ Result<void> PopPicker::PickInOrder(Picking& picking, const PopTarget& target) {
     if (has_failed) failed.insert(lease.message_group);
     if (TakesOnePerMessageGroup(picking.pop, target)) stopped.insert(lease.message_group);
   }
-  queue = leases_.Find(target.key, target.queue_id);
+  queue = cursors_.LeasesOf(target.key, target.queue_id);
   if (queue == nullptr || queue->begun() != begun) return {};
   order.blocked.merge(failed);
   order.blocked.merge(stopped);
@@ -405,9 +374,10 @@ Result<void> PopPicker::PickInOrder(Picking& picking, const PopTarget& target) {
 
 Result<void> PopPicker::PickDue(Picking& picking, const PopTarget& target, int32_t count) {
   RMQ_ASSERT(!IsInOrder(picking.pop, target));
-  PopQueue* const queue = leases_.Find(target.key, target.queue_id);
+  PopQueue* const queue = cursors_.LeasesOf(target.key, target.queue_id);
   if (queue == nullptr || count <= 0) return {};
-  for (const Lease& lease : queue->Due(leases_.now(), static_cast<size_t>(count), picking.filter)) {
+  for (const Lease& lease :
+       queue->Due(cursors_.now(), static_cast<size_t>(count), picking.filter)) {
     // A lease of this very pop may be over after a slow read.
     const auto is_in_batch = [&](const PopBatch::Item& item) {
       return item.offset == lease.offset && item.queue_id == target.queue_id_in_handle() &&
@@ -430,25 +400,35 @@ Lease PopPicker::Delivery(const Picking& picking, Lease lease) const {
   lease.holder = NameHash(pop.holder);
   lease.attempt_id = IsInOrder(pop) ? NameHash(pop.attempt_id) : 0;
   // The clock has whole ms.
-  lease.due = leases_.now() + 1 + (lease.holder == 0 ? pop.invisible_time : kLongestHeldLeaseMs);
-  RMQ_SIM_ASSERT(lease.due > leases_.now());
+  lease.due = cursors_.now() + 1 + (lease.holder == 0 ? pop.invisible_time : kLongestHeldLeaseMs);
+  RMQ_SIM_ASSERT(lease.due > cursors_.now());
   RMQ_SIM_ASSERT(lease.first_pop_time <= lease.pop_time);
   return lease;
 }
 
 const Lease* PopPicker::FindLease(const PopTarget& target, int64_t offset) const {
-  const PopQueue* queue = leases_.Find(target.key, target.queue_id);
+  const PopQueue* queue = cursors_.LeasesOf(target.key, target.queue_id);
   return queue == nullptr ? nullptr : queue->Find(offset);
 }
 
 PopPicker::Redelivery PopPicker::Finish(const PopTarget& target, int64_t offset) {
   RMQ_ASSERT(FindLease(target, offset) != nullptr);
-  leases_.Submit({.key = target.key,
-                  .queue_id = target.queue_id,
-                  .begun = leases_.Find(target.key, target.queue_id)->begun(),
-                  .done = std::vector{offset}});
+  cursors_.Submit({.key = target.key,
+                   .queue_id = target.queue_id,
+                   .begun = cursors_.LeasesOf(target.key, target.queue_id)->begun(),
+                   .done = std::vector{offset}});
   RMQ_ASSERT(FindLease(target, offset) == nullptr);
   return Redelivery::kDone;
+}
+
+// POP-19: whether heartbeats have named the group's filters, and none of them selects the message.
+bool PopPicker::IsAbandoned(const Header& pop, const wire::StoredMessage& message) const {
+  const GroupFilters* group = metadata_.clients().filters().Find(pop.consumer_group);
+  const TopicFilters* known = group == nullptr ? nullptr : group->Find(pop.topic);
+  // The filters of a light queue have no grace time, so their member may only be restarting.
+  return known != nullptr && known->is_shared && !known->replaced_at.has_value() &&
+         known->filters.contains(FilterKey::Of(pop.exp_type, pop.exp)) &&
+         !AnySelects(SelectorsOf(known, /*with_idle=*/false), message.properties);
 }
 
 // POP-19.
@@ -456,7 +436,7 @@ PopPicker::Redelivery PopPicker::Reject(const Picking& picking, const PopTarget&
                                         const wire::StoredMessage& message) {
   const Header& pop = picking.pop;
   const int64_t offset = target.OffsetOf(message);
-  leases_.Find(target.key, target.queue_id)->NoteRejection(offset, picking.filter);
+  cursors_.LeasesOf(target.key, target.queue_id)->NoteRejection(offset, picking.filter);
   const bool is_expected = picking.Judge(message) == MemberChoice::Verdict::kOwed;
   if (!is_expected && IsOfTopic(pop, target, message) && picking.ctx.Now() >= next_warning_) {
     next_warning_ = picking.ctx.Now() + kPauseBetweenFilterWarnings;
@@ -485,8 +465,8 @@ Result<PopPicker::Redelivery> PopPicker::DeadLetter(Picking& picking, const PopT
   if (current == nullptr) return Redelivery::kDone;
   if (stored.has_value()) return Finish(target, offset);
   Lease later = *current;
-  later.due = std::max(later.due, leases_.now() + kPauseAfterFailedDeadLetterMs);
-  leases_.Replace(target.key, target.queue_id, {later});
+  later.due = std::max(later.due, cursors_.now() + kPauseAfterFailedDeadLetterMs);
+  cursors_.Replace(target.key, target.queue_id, {later});
   return Redelivery::kNotNow;
 }
 
@@ -516,7 +496,9 @@ Result<PopPicker::Redelivery> PopPicker::Redeliver(Picking& picking, const PopTa
   }
   UpdateChoice(picking);
   if (const auto verdict = picking.Judge(message); verdict != MemberChoice::Verdict::kForCaller) {
-    if (verdict == MemberChoice::Verdict::kOwed || lease.deliveries > 0 || target.has_retries()) {
+    const bool was_handed_out = lease.deliveries > 0 || target.has_retries();
+    if (verdict == MemberChoice::Verdict::kOwed ||
+        (was_handed_out && !IsAbandoned(picking.pop, message))) {
       return Reject(picking, target, message);
     }
     ReportUnselected(dropped_, picking.pop.consumer_group, target.topic, message.properties);
@@ -524,10 +506,10 @@ Result<PopPicker::Redelivery> PopPicker::Redeliver(Picking& picking, const PopTa
   }
   if (!picking.batch.MakeRoomFor(got.messages[0].size())) return Redelivery::kNotNow;
   RMQ_SOMETIMES("broker: a popped message comes again", lease.deliveries > 0);
-  RMQ_SIM_ASSERT(lease.due <= leases_.now() || is_repeated);  // It is invisible no longer.
+  RMQ_SIM_ASSERT(lease.due <= cursors_.now() || is_repeated);  // It is invisible no longer.
   const Lease delivery = Delivery(picking, lease);
   RMQ_SIM_ASSERT(delivery.pop_time > lease.pop_time);  // Its handle differs from the last one.
-  leases_.Replace(target.key, target.queue_id, {delivery});
+  cursors_.Replace(target.key, target.queue_id, {delivery});
   RMQ_SIM_ASSERT(*FindLease(target, lease.offset) == delivery);
   picking.batch.Add(target, got.messages[0], message, delivery, is_repeated);
   return Redelivery::kInBatch;
@@ -541,7 +523,7 @@ void PopPicker::LeaveForOthers(Picking& picking, const PopTarget& target,
   if (metadata_.clients().filters().VersionOf(picking.pop.consumer_group) !=
       picking.filters_version)
     return;
-  PopQueue& queue = *leases_.Find(target.key, target.queue_id);
+  PopQueue& queue = *cursors_.LeasesOf(target.key, target.queue_id);
   for (const int64_t offset : offsets) queue.NoteRejection(offset, picking.filter);
 }
 
@@ -552,13 +534,13 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
   const SelectorFilter filter(picking.selector);
   PopBatch& batch = picking.batch;
   for (int reads = 0; reads < kMostReadsOfOneQueue && batch.room() > 0; ++reads) {
-    const PopQueue* queue = leases_.Find(target.key, target.queue_id);
+    const PopQueue* queue = cursors_.LeasesOf(target.key, target.queue_id);
     if (queue == nullptr) break;
     const QueueOffset from{queue->next()};
     const int64_t begun = queue->begun();
     const int64_t count = std::min<int64_t>({blocked.empty() ? batch.room() : wire::kMaxPopCount,
                                              RoomForNew(picking.pop, target, *queue),
-                                             static_cast<int64_t>(leases_.max_lease_count())});
+                                             static_cast<int64_t>(cursors_.max_lease_count())});
     if (count <= 0 || store_.MaxOffset(target.topic, target.queue_id) <= from) break;
     UpdateChoice(picking);
     const store::MessageFilter* wanted = &filter;
@@ -574,7 +556,7 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
                                      .filter = target.has_retries() ? nullptr : wanted,
                                      .offloads = offloads}));
     RMQ_TRY(answers_.CheckRoom());
-    queue = leases_.Find(target.key, target.queue_id);
+    queue = cursors_.LeasesOf(target.key, target.queue_id);
     if (queue == nullptr || queue->begun() != begun || got.next_begin <= from) break;
     if (queue->next() != from.value) continue;  // A pop of another topic has taken these retries.
 
@@ -625,13 +607,13 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
     }
     if (next == from) break;
     RMQ_SIM_ASSERT(from < next);
-    leases_.Submit({.key = target.key,
-                    .queue_id = target.queue_id,
-                    .begun = begun,
-                    .from = from.value,
-                    .next = next.value,
-                    .leases = writer.Finish()});
-    RMQ_SIM_ASSERT(leases_.Find(target.key, target.queue_id)->next() == next.value);
+    cursors_.Submit({.key = target.key,
+                     .queue_id = target.queue_id,
+                     .begun = begun,
+                     .from = from.value,
+                     .next = next.value,
+                     .leases = writer.Finish()});
+    RMQ_SIM_ASSERT(cursors_.LeasesOf(target.key, target.queue_id)->next() == next.value);
     if (!owed.empty()) LeaveForOthers(picking, target, owed);
     if (next != got.next_begin) break;
   }

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include <optional>
-#include "broker/cluster/group_starts.h"
 #include "broker/common/local_broker.h"
+#include "broker/consume/cursor_starts.h"
 #include "broker/members/member_choice.h"
 #include "broker/pop/lease_answers.h"
 #include "broker/pop/pop_batch.h"
@@ -36,12 +36,12 @@ class PopPicker {
 
   // All outlive it.
   PopPicker(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-            const LeaseAnswers& answers, RetryProcessor& retries, GroupStarts& starts,
+            const LeaseAnswers& answers, RetryProcessor& retries, CursorStarts& starts,
             DroppedMessages& dropped)
       : self_(self),
         store_(store),
         metadata_(metadata),
-        leases_(metadata.leases()),
+        cursors_(metadata.cursors()),
         answers_(answers),
         retries_(retries),
         starts_(starts),
@@ -57,9 +57,8 @@ class PopPicker {
   // Reads no message. It applies a filter only as far as earlier pops have noted its verdict.
   Outlook Look(const Header& pop, const std::vector<PopTarget>& targets);
   // Where the group's next new message is.
-  [[nodiscard]] QueueOffset NextOf(const Header& pop, const PopTarget& target) const;
-  // Messages before this offset have expired, were purged, or were consumed by members that pull
-  // (POP-15).
+  [[nodiscard]] QueueOffset NextOf(const PopTarget& target) const;
+  // Messages before this offset have expired or were purged.
   [[nodiscard]] int64_t DoneUntil(const std::string& key, int32_t queue_id) const;
 
  private:
@@ -90,9 +89,7 @@ class PopPicker {
     kNotNow,
   };
 
-  Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target,
-                              std::optional<WallTime> start_elsewhere);
-  Result<std::optional<WallTime>> StartElsewhere(Context& ctx, const Header& pop);
+  Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target);
   Result<void> BeginLight(Context& ctx, const std::vector<PopTarget>& targets);
   Result<void> WriteStates(Context& ctx, std::vector<QueueChange> states);
   void FollowOffsets(const std::string& key, int32_t queue_id);
@@ -107,6 +104,7 @@ class PopPicker {
   Result<Redelivery> DeadLetter(Picking& picking, const PopTarget& target,
                                 wire::StoredMessage message, uint32_t attempts);
   Redelivery Finish(const PopTarget& target, int64_t offset);
+  [[nodiscard]] bool IsAbandoned(const Header& pop, const wire::StoredMessage& message) const;
   Redelivery Reject(const Picking& picking, const PopTarget& target,
                     const wire::StoredMessage& message);
   [[nodiscard]] const Lease* FindLease(const PopTarget& target, int64_t offset) const;
@@ -118,10 +116,10 @@ class PopPicker {
   const LocalBroker& self_;
   store::MessageStore& store_;
   Metadata& metadata_;
-  PopLeases& leases_;
+  Cursors& cursors_;
   const LeaseAnswers& answers_;
   RetryProcessor& retries_;
-  GroupStarts& starts_;
+  CursorStarts& starts_;
   DroppedMessages& dropped_;
   std::set<std::string> unbegun_;  // keys of light queues whose pops wait for their states
   uint64_t turn_ = 0;

@@ -53,14 +53,14 @@ size_t TextBytesOf(const PopRequest& pop) {
 }  // namespace
 
 PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-                           RetryProcessor& retries, GroupStarts& starts, Stats& stats)
+                           RetryProcessor& retries, CursorStarts& starts, Stats& stats)
     : self_(self),
       store_(store),
       metadata_(metadata),
-      leases_(metadata.leases()),
+      cursors_(metadata.cursors()),
       traffic_(stats.traffic),
-      answers_(self.runtime.executor(), leases_),
-      holders_(leases_, metadata.grace_periods(), [this](std::string_view key) { Wake(key); }),
+      answers_(self.runtime.executor(), cursors_),
+      holders_(cursors_, metadata.grace_periods(), [this](std::string_view key) { Wake(key); }),
       picker_(self, store, metadata, answers_, retries, starts, stats.dropped),
       hold_(
           self.runtime.executor(), self.requests,
@@ -72,14 +72,14 @@ PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, 
                                                             : ResponseCode::kPollingTimeout));
           }),
       lite_(self, store, metadata, picker_, hold_) {
-  leases_.Listen(
+  cursors_.Listen(
       {.logged = [this](uint64_t number,
                         const Result<void>& outcome) { answers_.Logged(number, outcome); },
-       .forgotten = [this](const LeasesToForget& which) { Forgotten(which); }});
+       .moved = [this](const CursorScope& which) { Forgotten(which); }});
 }
 
 PopProcessor::~PopProcessor() {
-  leases_.Listen({});
+  cursors_.Listen({});
 }
 
 void PopProcessor::Arrived(const store::MessageArrival& arrival) {
@@ -105,7 +105,7 @@ void PopProcessor::Wake(std::string_view key) {
   if (wire::IsLiteQueue(key)) lite_.Examine(key);
 }
 
-void PopProcessor::Forgotten(const LeasesToForget& which) {
+void PopProcessor::Forgotten(const CursorScope& which) {
   if (which.topic.has_value() && wire::IsLiteQueue(*which.topic)) {
     hold_.WakeTopic(*which.topic);
     return lite_.Arrived(*which.topic);
@@ -286,7 +286,7 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
   const Header& header = pop.header;
   const auto next_attempt = [&](const PopPicker::Outlook& outlook) {
     if (outlook.retry_at == INT64_MAX) return kNever;
-    const int64_t wait = std::clamp<int64_t>(outlook.retry_at - leases_.now(), 1, kLongestPollMs);
+    const int64_t wait = std::clamp<int64_t>(outlook.retry_at - cursors_.now(), 1, kLongestPollMs);
     return ctx.Now() + milliseconds(wait);
   };
   if (!AwaitGroup(ctx, pop.header)) return ctx.Now() + milliseconds(1);
@@ -311,7 +311,7 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
       return kNever;
     }
     Result<void> picked = picker_.Begin(ctx, header, targets);
-    PopBatch batch(header, self_.config.broker_name, leases_.PopTime());
+    PopBatch batch(header, self_.config.broker_name, cursors_.PopTime());
     if (picked.has_value()) picked = picker_.Pick(ctx, header, pop.selector, targets, batch);
     PopPicker::Outlook outlook = picker_.Look(header, targets);
     if (batch.has_left_messages()) hold_.Wake(header.topic, header.consumer_group);
@@ -357,14 +357,14 @@ void PopProcessor::GiveBack(const std::string& topic, const std::string& group,
     if (item.is_repeated) continue;  // The earlier answer may have arrived.
     const auto [key, queue_id] = QueueOfHandle(wire::TopicOfSource(item.source, topic, group),
                                                group, item.queue_id, item.lite_topic);
-    const PopQueue* queue = leases_.Find(key, queue_id);
+    const PopQueue* queue = cursors_.LeasesOf(key, queue_id);
     const Lease* found = queue == nullptr ? nullptr : queue->Find(item.offset);
     if (found == nullptr || found->pop_time != item.pop_time) continue;
     Lease lease = *found;
-    lease.due = leases_.now();
+    lease.due = cursors_.now();
     lease.holder = lease.attempt_id = 0;
     lease.suspended = 1;
-    leases_.Replace(key, queue_id, {lease});
+    cursors_.Replace(key, queue_id, {lease});
     if (!item.lite_topic.empty()) lite_.Examine(key);
   }
   hold_.Wake(topic, group);
@@ -389,7 +389,7 @@ Answer PopProcessor::Peek(Context& ctx, Request& request) {
     if (room <= 0 || room_bytes <= 0) break;
     auto got = store_.Get(ctx, {.topic = target.topic,
                                 .queue_id = target.queue_id,
-                                .from = picker_.NextOf(pop, target),
+                                .from = picker_.NextOf(target),
                                 .max_count = room,
                                 .max_bytes = room_bytes});
     if (!got.has_value()) return RefuseFor(request, got.error());

@@ -21,7 +21,7 @@ class PopProcessor {
  public:
   // All outlive it.
   PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-               RetryProcessor& retries, GroupStarts& starts, Stats& stats);
+               RetryProcessor& retries, CursorStarts& starts, Stats& stats);
   ~PopProcessor();
 
   Answer Pop(Request& request);
@@ -51,7 +51,7 @@ class PopProcessor {
   std::optional<wire::RemotingCommand> RefusalOf(const PopRequest& pop);
   Answer HoldPop(Request& request, Header header, std::optional<std::string> lite_client);
   Answer Hold(PopRequest pop);
-  void Forgotten(const LeasesToForget& which);
+  void Forgotten(const CursorScope& which);
   void SettleOrder(Header& pop);
   bool AwaitGroup(Context& ctx, Header& pop);
   Tick Attempt(Context& ctx, PopRequest& pop);
@@ -62,7 +62,7 @@ class PopProcessor {
   const LocalBroker& self_;
   store::MessageStore& store_;
   Metadata& metadata_;
-  PopLeases& leases_;
+  Cursors& cursors_;
   TrafficStats& traffic_;
   Selectors selectors_;
   LeaseAnswers answers_;

@@ -40,7 +40,7 @@ std::vector<PopTarget> PopRetryQueues(Metadata& metadata, std::string_view topic
     const wire::TopicConfig* retries = metadata.topics().Find(name);
     // The first form may also be the retry topic of another group. Apache's broker commits an
     // offset when it makes one.
-    if (retries == nullptr || metadata.offsets().FindAll(group, name) == nullptr) continue;
+    if (retries == nullptr || metadata.cursors().Of(group, name) == nullptr) continue;
     if (IsOfAConsumingGroup(metadata, name)) continue;
     for (int32_t id = 0; id < metadata.topics().ReadableQueueCount(*retries); ++id) {
       queues.push_back({source, name, OffsetKey(name, group), id});

@@ -711,19 +711,19 @@ SIM_TEST(LeaseHolders, LoseTheirLeasesAfterALossThoughARecordHasJustFailed) {
   ClientTable clients(ctx.executor(), nullptr);
   Metadata metadata(sim.runtime(), config, *store, clients);
   metadata.Load(ctx).value();
-  metadata.BecomeMaster(ctx, /*term=*/1, /*diverged=*/false).value();
-  PopLeases& leases = metadata.leases();
+  Cursors& cursors = metadata.cursors();
   LeaseWriter writer;
   writer.Add({.due = 3'600'000, .holder = 7, .deliveries = 1});
-  leases.Adopt({{.key = "T@G", .next = 1, .leases = writer.Finish()}});
+  cursors.AdoptLeases({{.key = "T@G", .next = 1, .leases = writer.Finish()}});
+  metadata.log().BecomeMaster(/*term=*/1);
   metadata.Start();
   sim.disk().SetCapacity(1);
   ctx.SleepFor(seconds(15)).value();
-  EXPECT_FALSE(leases.CheckRoom().has_value());
+  EXPECT_FALSE(cursors.CheckRoom().has_value());
 
-  LeaseHolders(leases, metadata.grace_periods(), [](std::string_view) {}).ReleaseAfterLoss();
-  EXPECT_EQ(leases.Find("T@G", 0)->Find(0)->holder, 0U);
-  EXPECT_TRUE(leases.has_backlog());
+  LeaseHolders(cursors, metadata.grace_periods(), [](std::string_view) {}).ReleaseAfterLoss();
+  EXPECT_EQ(cursors.LeasesOf("T@G", 0)->Find(0)->holder, 0U);
+  EXPECT_TRUE(cursors.has_backlog());
   metadata.Stop(ctx);
   store->Abort(ctx);
 }
@@ -762,7 +762,7 @@ SIM_TEST(Pop, TheLagCountsWhatIsPendingAndWhatWasNeverHandedOut) {
   EXPECT_EQ(offsets.consumer_offset, 4);
 }
 
-// POP-15.
+// CURSOR-1.
 SIM_TEST(Pop, AResetAndADeletionEndAllLeasesAndHandles) {
   PopDesk desk(ctx, sim);
   desk.Put("a");
@@ -783,7 +783,7 @@ SIM_TEST(Pop, AResetAndADeletionEndAllLeasesAndHandles) {
   EXPECT_EQ(desk.Ack(after[0]), kBadHandle);
 }
 
-// POP-15.
+// CURSOR-1.
 SIM_TEST(Pop, FollowsAnOffsetThatIsCommittedByOthers) {
   PopDesk desk(ctx, sim);
   for (const char* body : {"a", "b", "c"}) desk.Put(body);

@@ -43,9 +43,9 @@ std::vector<PopTarget> RetryMover::QueuesLeftBehind(Context& ctx) {
 
 Result<void> RetryMover::Move(Context& ctx, const PopTarget& queue) {
   const std::string group(GroupOfKey(queue.key));
-  PopLeases& leases = metadata_.leases();
+  Cursors& cursors = metadata_.cursors();
   const auto committed = [&] {
-    return metadata_.offsets().Find(group, queue.topic, queue.queue_id);
+    return metadata_.cursors().OffsetOf(group, queue.topic, queue.queue_id);
   };
   while (true) {
     RMQ_TRY(ctx.Pace());
@@ -60,20 +60,14 @@ Result<void> RetryMover::Move(Context& ctx, const PopTarget& queue) {
     for (const Bytes& record : got.messages) {
       RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record.view()));
       const int64_t offset = message.queue_offset.value;
-      const PopQueue* popped = leases.Find(queue.key, queue.queue_id);
+      const PopQueue* popped = cursors.LeasesOf(queue.key, queue.queue_id);
       if (popped != nullptr && offset < popped->next() && popped->Find(offset) == nullptr) continue;
       RMQ_TRY(retries_.Retry(ctx, group, message));
     }
     RMQ_BUGGIFY_PAUSE(ctx, "broker: a retry is moved slowly");
-    RMQ_TRY(leases.CheckRoom());
+    RMQ_TRY(cursors.CheckRoom());
     if (committed() != before) return {};  // An ack, a reset or a deletion has come.
-    metadata_.offsets().Commit(group, queue.topic, queue.queue_id, got.next_begin);
-    if (const PopQueue* popped = leases.Find(queue.key, queue.queue_id)) {
-      leases.Submit({.key = queue.key,
-                     .queue_id = queue.queue_id,
-                     .begun = popped->begun(),
-                     .skip_to = got.next_begin.value});
-    }
+    metadata_.cursors().Commit(group, queue.topic, queue.queue_id, got.next_begin);
   }
 }
 

@@ -19,6 +19,9 @@ namespace {
 
 // The first retry waits for 10 s, each further one for a level longer.
 constexpr int32_t kFirstRetryLevel = 3;
+constexpr size_t kMostHeldRetries = 1'000'000;  // of one consumer group
+constexpr seconds kHeldRetriesInterval{5};
+constexpr seconds kHeldRetryTimeout{10};
 
 // BROKER-18: the ms that a message waits which has come again `times` before. Empty: the group has
 // no policy of its own.
@@ -121,7 +124,9 @@ Result<void> RetryProcessor::PutCopy(Context& ctx, const wire::StoredMessage& or
                                      const std::string& topic) {
   const wire::TopicConfig& config =
       metadata_.topics().CreateForGroup(topic, 1, /*unit_mode=*/false);
-  RMQ_TRY(const store::PutResult put, intake_.Put(ctx, CopyForRetry(original, config, 0)));
+  store::MessageToStore copy = CopyForRetry(original, config, 0);
+  copy.is_delivery = wire::IsDlqTopic(topic);
+  RMQ_TRY(const store::PutResult put, intake_.Put(ctx, std::move(copy)));
   if (!IsStoredAgain(put.status)) {
     return Fail(ErrorCode::kUnavailable, "the message could not be stored in " + topic);
   }
@@ -140,6 +145,12 @@ Result<void> RetryProcessor::Retry(Context& ctx, const std::string& group,
                                    wire::StoredMessage original) {
   original.reconsume_times = std::max(original.reconsume_times, 0) - 1;  // The copy has one more.
   original.topic = wire::NormalTopic(original.topic, group);
+  // A retry has these from its delay, and the copy has none.
+  wire::Properties undelayed = wire::Properties::Parse(original.properties);
+  undelayed.Remove(wire::kPropertyRealTopic);
+  undelayed.Remove(wire::kPropertyRealQueueId);
+  const std::string text = undelayed.ToString();
+  original.properties = text;
   return PutCopy(ctx, original, wire::RetryTopic(group));
 }
 
@@ -149,11 +160,6 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   if (found == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("subscription group not exist, {}", header.group));
-  }
-  if (!self_.config.writable()) {
-    return request.Refuse(
-        ResponseCode::kNoPermission,
-        fmt::format("the broker[{}] sending message is forbidden", self_.store_host.ip.ToString()));
   }
   const wire::SubscriptionGroupConfig group = *found;  // It may be deleted during the read.
   if (group.retry_queue_nums <= 0) {
@@ -186,25 +192,71 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
         fmt::format("message {} is no longer at offset {}", header.origin_msg_id, header.offset));
   }
 
-  const auto status = PutForRetry(ctx, header, group, *original, guard_.UserOf(request));
-  if (!status.has_value()) return RefuseFor(request, status.error());
+  const std::string user = guard_.UserOf(request);
+  const auto status = PutForRetry(ctx, header, group, *original, user);
+  if (!status.has_value()) {
+    return Hold(ctx, header, user).has_value() ? request.Ok() : RefuseFor(request, status.error());
+  }
   if (IsStoredAgain(*status)) return request.Ok();
   return request.Refuse(ResponseCodeOf(*status), "the message could not be stored again");
 }
 
-Result<void> RetryProcessor::RetryFailed(Context& ctx, const std::string& group,
-                                         const wire::StoredMessage& failed) {
-  const wire::SubscriptionGroupConfig* found = metadata_.groups().FindAdmitted(group);
-  if (found == nullptr) return Fail(ErrorCode::kNotFound, "the consumer group has been deleted");
-  if (found->retry_queue_nums <= 0) {
-    ReportWithoutRetryQueue(group, failed);
-    return {};
+// CURSOR-8.
+Result<void> RetryProcessor::Hold(Context& ctx,
+                                  const wire::ConsumerSendMsgBackRequestHeader& header,
+                                  const std::string& user) {
+  Cursors& cursors = metadata_.cursors();
+  RMQ_TRY(ctx.Check());
+  RMQ_TRY(cursors.CheckRoom());
+  const std::string key = OffsetKey(wire::RetryTopic(header.group), header.group);
+  const auto holding = cursors.holding().find(Cursors::QueueKey(key, 0));
+  if (holding != cursors.holding().end() && holding->second->held()->size() >= kMostHeldRetries) {
+    return Fail(ErrorCode::kResourceExhausted);
   }
-  const wire::SubscriptionGroupConfig settings = *found;  // It may be deleted during the write.
-  RMQ_TRY(const store::PutStatus status,
-          PutForRetry(ctx, {.group = group}, settings, failed, /*user=*/{}));
-  if (IsStoredAgain(status)) return {};
-  return Fail(ErrorCode::kUnavailable, "the message could not be stored for a retry");
+  RMQ_REACHED("broker: a retry is held until there is room");
+  cursors.Submit({.key = key,
+                  .hold = {{{.log_offset = header.offset,
+                             .delay_level = header.delay_level,
+                             .max_reconsume_times = header.max_reconsume_times,
+                             .user = user}}}});
+  return cursors.AwaitLogged(ctx, cursors.last_number());
+}
+
+void RetryProcessor::StoreHeld(Context& ctx) {
+  const Cursors::CursorIndex& holding = metadata_.cursors().holding();
+  while (ctx.SleepFor(kHeldRetriesInterval).has_value()) {
+    static_cast<void>(ForEachInSteps(ctx, holding, [&](const auto& queue, const Cursor*) {
+      while (holding.contains(queue) && StoreOldestHeld(ctx, queue).has_value()) {
+      }
+    }));
+  }
+}
+
+Result<void> RetryProcessor::StoreOldestHeld(Context& ctx, const Cursors::QueueKey& queue) {
+  Cursors& cursors = metadata_.cursors();
+  const HeldRetry held = cursors.holding().at(queue)->held()->begin()->second;
+  const wire::ConsumerSendMsgBackRequestHeader header{
+      .offset = held.log_offset,
+      .group = std::string(GroupOfKey(queue.first)),
+      .delay_level = held.delay_level,
+      .max_reconsume_times = held.max_reconsume_times};
+  Context timed = ctx.WithTimeout(kHeldRetryTimeout);
+  const Result<Bytes> record = AwaitMessageAt(timed, store_, CommitLogOffset{held.log_offset});
+  const wire::SubscriptionGroupConfig* group = metadata_.groups().FindAdmitted(header.group);
+  if (record.has_value() && group != nullptr) {
+    RMQ_TRY(const wire::StoredMessage original, wire::DecodeStoredMessage(record->view()));
+    RMQ_TRY(const store::PutStatus status,
+            PutForRetry(timed, header, wire::SubscriptionGroupConfig(*group), original, held.user));
+    if (!IsStoredAgain(status)) return Fail(ErrorCode::kUnavailable, "the retry is not stored");
+  } else if (!record.has_value()) {
+    const ErrorCode code = record.error().code();
+    if (code != ErrorCode::kNotFound && code != ErrorCode::kCorruption) return Fail(record.error());
+    const std::string detail = fmt::format("consumer group {} had sent it back", header.group);
+    stats_.dropped.Report(DropReason::kUnreadable, {.detail = detail});
+  }
+  RMQ_TRY(cursors.CheckRoom());
+  cursors.Submit({.key = queue.first, .queue_id = queue.second, .release = held.log_offset});
+  return ctx.Pace();
 }
 
 void RetryProcessor::ReportWithoutRetryQueue(std::string_view group,
@@ -219,6 +271,10 @@ Result<store::PutStatus> RetryProcessor::PutForRetry(
     Context& ctx, const wire::ConsumerSendMsgBackRequestHeader& header,
     const wire::SubscriptionGroupConfig& group, const wire::StoredMessage& original,
     const std::string& user) {
+  if (guard_.IsFull(user)) {
+    return Fail(ErrorCode::kResourceExhausted,
+                fmt::format("user {} has reached its limit of stored bytes", user));
+  }
   const int32_t limit = header.max_reconsume_times.value_or(group.retry_max_times);
   const bool give_up = original.reconsume_times >= limit || header.delay_level < 0;
   RMQ_SOMETIMES("broker: a message is sent back once too often", give_up);
@@ -228,6 +284,7 @@ Result<store::PutStatus> RetryProcessor::PutForRetry(
   const int32_t times = std::clamp(original.reconsume_times, 0, INT32_MAX - kFirstRetryLevel);
   const int32_t asked = header.delay_level == 0 ? kFirstRetryLevel + times : header.delay_level;
   store::MessageToStore copy = CopyForRetry(original, topic, give_up ? 0 : asked);
+  copy.is_delivery = true;  // SPACE-4: the consumer can't go on without it.
   const std::optional<int64_t> wait = WaitByPolicy(group.group_retry_policy, times);
   if (wait.has_value() && !give_up && header.delay_level == 0 && self_.config.timer_wheel_enable) {
     const int64_t longest = int64_t{self_.config.timer_max_delay_sec} * 1000;

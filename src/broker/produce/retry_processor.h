@@ -36,13 +36,16 @@ class RetryProcessor {
   // POP-8: stores a popped message among the dead letters of `group`.
   Result<void> DeadLetter(Context& ctx, const std::string& group, wire::StoredMessage original,
                           uint32_t attempts);
-  // POP-21: stores a message of a pop retry topic in the retry topic of `group`, without a delay.
+  // POP-21, MEMBERS-8: stores a message in the retry topic of `group`. It has no delay, and uses
+  // no attempt.
   Result<void> Retry(Context& ctx, const std::string& group, wire::StoredMessage original);
-  // MEMBERS-8: does what SendBack does, for a message that a member has failed to consume.
-  Result<void> RetryFailed(Context& ctx, const std::string& group,
-                           const wire::StoredMessage& failed);
+  // CURSOR-8: stores the copies for which there was no room. At the master, until `ctx` ends.
+  void StoreHeld(Context& ctx);
 
  private:
+  Result<void> Hold(Context& ctx, const wire::ConsumerSendMsgBackRequestHeader& header,
+                    const std::string& user);
+  Result<void> StoreOldestHeld(Context& ctx, const Cursors::QueueKey& queue);
   void ReportWithoutRetryQueue(std::string_view group, const wire::StoredMessage& failed);
   Result<store::PutStatus> PutForRetry(Context& ctx,
                                        const wire::ConsumerSendMsgBackRequestHeader& header,

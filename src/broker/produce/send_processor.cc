@@ -265,7 +265,7 @@ SendProcessor::Verdict SendProcessor::RedirectToDlq(wire::SendHeaderView& header
     return wire::NormalTopic(header.topic, reader) != header.topic;
   };
   if (metadata_.groups().Find(group) == nullptr &&
-      std::ranges::any_of(metadata_.offsets().GroupsOf(header.topic), pops_it)) {
+      std::ranges::any_of(metadata_.cursors().GroupsOf(header.topic), pops_it)) {
     return std::nullopt;
   }
   const wire::SubscriptionGroupConfig* config = metadata_.groups().FindOrCreate(group);

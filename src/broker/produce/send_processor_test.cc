@@ -127,7 +127,6 @@ SIM_TEST(Send, InOrderIsForbiddenToABrokerThatMayNotBeWritten) {
   EXPECT_EQ(answer.response_code(), ResponseCode::kNoPermission);
   EXPECT_THAT(answer.remark, HasSubstr("sending message is forbidden"));
   EXPECT_EQ(answer.ext_fields.Find("MSG_REGION"), "DefaultRegion");  // BROKER-8
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kNoPermission);
 }
 
 // BROKER-2.

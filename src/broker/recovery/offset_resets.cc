@@ -37,16 +37,7 @@ OffsetTable OffsetsThatStillApply(Metadata& metadata, const RecoveryEntry& entry
 Result<void> WriteResets(Context& ctx, OperatorChange& change, Metadata& metadata,
                          const OffsetTable& offsets) {
   for (OffsetTable& part : SplitOffsets(offsets, metadata.log().max_change_size() / 2)) {
-    std::vector<LeasesToForget> leases;
-    for (const auto& [key, queues] : part) {
-      for (const auto& [queue_id, offset] : queues) {
-        leases.push_back({.topic = std::string(TopicOfKey(key)),
-                          .group = std::string(GroupOfKey(key)),
-                          .queue_id = queue_id});
-      }
-    }
-    RMQ_TRY(change.Write(ctx, {metadata.offsets().Encode({.reset = std::move(part)}),
-                               metadata.leases().Forgetting(std::move(leases))}));
+    RMQ_TRY(change.Write(ctx, {metadata.cursors().Encode({.reset = std::move(part)})}));
   }
   return {};
 }
@@ -65,7 +56,7 @@ Result<std::string> UndoOffsetChange(Context& ctx, OperatorChange& change, Metad
     done.note = fmt::format("The offsets in {} topics were left out, because those were deleted.",
                             entry.offsets.size() - offsets.size());
   }
-  NoteOffsetValues(request, metadata.offsets(), offsets);
+  NoteOffsetValues(request, metadata.cursors(), offsets);
   Recoveries& table = metadata.recoveries();
   const RecoveryEntry undo = UndoOf(metadata, entry.group, offsets);
   RMQ_TRY(change.Write(ctx, {table.Adding(undo)}));

@@ -121,12 +121,12 @@ Result<void> TopicRecovery::SeedOffsets(Context& ctx) {
   OffsetTable seeds;
   for (const auto& [key, saved] : entry().offsets) {
     for (int32_t id = 0; id < topic->read_queue_nums; ++id) {
-      if (metadata.offsets().Find(GroupOfKey(key), entry().topic, id).has_value()) continue;
+      if (metadata.cursors().OffsetOf(GroupOfKey(key), entry().topic, id).has_value()) continue;
       seeds[key][id] = parts().store.MinOffset(entry().topic, id).value_or(QueueOffset{}).value;
     }
   }
   for (OffsetTable& part : SplitOffsets(seeds, metadata.log().max_change_size() / 2)) {
-    RMQ_TRY(change.Write(ctx, {metadata.offsets().Encode({.set = std::move(part)})}));
+    RMQ_TRY(change.Write(ctx, {metadata.cursors().Encode({.set = std::move(part)})}));
   }
   return {};
 }

@@ -54,19 +54,18 @@ Answer Adoption::SeedOffsets(Context& ctx, Request& request) {
     OffsetTable table;
     for (size_t size = 0; seed != body.seeds.end() && size < metadata_.log().max_change_size() / 2;
          ++seed) {
-      const QueueOffsets* known = metadata_.offsets().FindAll(seed->group, seed->topic);
-      QueueOffsets offsets = known == nullptr ? QueueOffsets() : *known;
-      const size_t before = offsets.size();
+      QueueOffsets offsets;
       for (int32_t id = 0; id < seed->queue_count; ++id) {
-        offsets.try_emplace(id, store_.MinOffset(seed->topic, id).value_or(QueueOffset{}).value);
+        if (metadata_.cursors().Find(seed->group, seed->topic, id) != nullptr) continue;
+        offsets[id] = store_.MinOffset(seed->topic, id).value_or(QueueOffset{}).value;
       }
-      if (offsets.size() == before) continue;
+      if (offsets.empty()) continue;
       size += seed->topic.size() + seed->group.size() + ((offsets.size() + 1) * kSeedJsonSize);
       table[OffsetKey(seed->topic, seed->group)] = std::move(offsets);
     }
     if (table.empty()) break;
-    NoteOffsetValues(request, metadata_.offsets(), table);
-    RMQ_TRY(change.Commit(ctx, {metadata_.offsets().Encode({.replace = std::move(table)})}));
+    NoteOffsetValues(request, metadata_.cursors(), table);
+    RMQ_TRY(change.Commit(ctx, {metadata_.cursors().Encode({.set = std::move(table)})}));
   }
   return request.Ok();
 }

@@ -316,12 +316,12 @@ Result<void> Drain::CommitMoved(Context& ctx, Moved moved) {
     record.push_back(metadata_.topics().Encode({.drain = std::move(next)}));
   }
   for (auto& [key, offsets] : moved.dead_letters) {
-    const QueueOffsets* known = metadata_.offsets().FindAll(kDrainGroup, TopicOfKey(key));
+    const Cursors::Queues* known = metadata_.cursors().Of(kDrainGroup, TopicOfKey(key));
     if (known == nullptr) continue;
-    for (const auto& [id, offset] : *known) offsets[id] = std::max(offsets[id], offset);
+    for (const auto& [id, offset] : known->Offsets()) offsets[id] = std::max(offsets[id], offset);
   }
   if (!moved.dead_letters.empty()) {
-    record.push_back(metadata_.offsets().Encode({.replace = std::move(moved.dead_letters)}));
+    record.push_back(metadata_.cursors().Encode({.replace = std::move(moved.dead_letters)}));
   }
   return change.Commit(ctx, std::move(record));
 }

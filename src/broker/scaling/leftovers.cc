@@ -110,7 +110,7 @@ QueueOffset FirstOpenDeadLetter(Metadata& metadata, const Consumers& consumers,
     const Backlog backlog = BacklogIn(metadata, group, queue);
     if (!backlog.is_exempt) consumed = std::min(consumed.value_or(queue.max), backlog.first);
   }
-  const auto moved = metadata.offsets().Find(kDrainGroup, queue.topic, queue.queue_id);
+  const auto moved = metadata.cursors().OffsetOf(kDrainGroup, queue.topic, queue.queue_id);
   return std::clamp(std::max(consumed.value_or(queue.min), moved.value_or(queue.min)), queue.min,
                     queue.max);
 }

@@ -11,10 +11,16 @@ namespace {
 
 // Members that broadcast commit nothing, so the last pull speaks for all of them.
 std::optional<QueueOffset> PullPositionIn(Metadata& metadata, std::string_view group,
-                                          const store::QueueInfo& queue) {
+                                          const store::QueueInfo& queue, const Cursor* cursor) {
   const ConsumerGroup* online = metadata.clients().FindConsumers(group);
   if (online == nullptr || online->message_model != wire::MessageModel::kBroadcasting) {
-    return metadata.offsets().Find(group, queue.topic, queue.queue_id);
+    if (cursor == nullptr) return std::nullopt;
+    const QueueOffset offset{cursor->offset()};
+    if (cursor->state() != Cursor::State::kProvisional) return offset;
+    const bool wants_first =
+        online != nullptr && online->consume_from_where == wire::ConsumeFromWhere::kFirstOffset;
+    const QueueOffset start = StartAtLast(metadata.config(), queue.min, offset);
+    return wants_first || start == queue.min ? std::nullopt : std::optional(start);
   }
   const auto pulls = online->pulls.find(queue.topic);
   if (pulls == online->pulls.end() || !pulls->second.contains(queue.queue_id)) return std::nullopt;
@@ -34,19 +40,6 @@ void CountPending(const PopQueue& popped, const store::QueueInfo& queue, Backlog
   }
 }
 
-// MEMBERS-17: of the messages before the furthest commit, only the owed ones are left.
-void CountOwed(const OwedMessages& owed, std::string_view group, const store::QueueInfo& queue,
-               Backlog& backlog) {
-  const GroupQueue of_group{std::string(group), queue.topic, queue.queue_id};
-  const std::optional<int64_t> furthest = owed.FurthestCommit(of_group);
-  if (!furthest.has_value()) return;
-  backlog.next = std::clamp(QueueOffset{*furthest}, backlog.first, queue.max);
-  backlog.pending_count = owed.CountBetween(of_group, backlog.first.value, backlog.next.value);
-  backlog.first =
-      std::min(backlog.next, QueueOffset{owed.FirstFrom(of_group, backlog.first.value)});
-  backlog.consumed = backlog.next + -backlog.pending_count;
-}
-
 bool IsRemovedQueue(Metadata& metadata, const store::QueueInfo& queue) {
   const wire::TopicConfig* topic = metadata.topics().Find(queue.topic);
   return topic != nullptr &&
@@ -56,22 +49,33 @@ bool IsRemovedQueue(Metadata& metadata, const store::QueueInfo& queue) {
 
 }  // namespace
 
+QueueOffset StartAtLast(const BrokerConfig& config, QueueOffset min, QueueOffset end) {
+  constexpr int64_t kMostMessagesOfAYoungQueue = 100'000;
+  const bool is_young = min.value == 0 && end.value <= kMostMessagesOfAYoungQueue &&
+                        config.access_message_in_memory_max_ratio > 0;
+  return is_young ? min : std::max(min, end);
+}
+
 Backlog BacklogIn(Metadata& metadata, std::string_view group, const store::QueueInfo& queue) {
   RMQ_ASSERT(queue.min <= queue.max);
   Backlog backlog{.queue_id = queue.queue_id, .end = queue.max};
-  if (const PopQueue* popped = metadata.leases().InUse(group, queue.topic, queue.queue_id)) {
+  const Cursor* cursor = metadata.cursors().Find(group, queue.topic, queue.queue_id);
+  const int64_t held_count =
+      cursor == nullptr || cursor->held() == nullptr ? 0 : std::ssize(*cursor->held());
+  if (const PopQueue* popped = cursor == nullptr ? nullptr : cursor->leases()) {
     const QueueOffset next{popped->next()};
     backlog.is_popped = true;
     backlog.first = backlog.next = std::clamp(next, queue.min, queue.max);
     CountPending(*popped, queue, backlog);
     backlog.consumed = std::min(next, queue.max) + -backlog.pending_count;
+    backlog.pending_count += held_count;
     return backlog;
   }
-  backlog.consumed = PullPositionIn(metadata, group, queue);
+  backlog.consumed = PullPositionIn(metadata, group, queue, cursor);
   backlog.is_exempt = !backlog.consumed.has_value() && IsRemovedQueue(metadata, queue);
   const QueueOffset start = backlog.is_exempt ? queue.max : queue.min;
   backlog.first = backlog.next = std::clamp(backlog.consumed.value_or(start), queue.min, queue.max);
-  if (!metadata.owed().is_unused()) CountOwed(metadata.owed(), group, queue, backlog);
+  backlog.pending_count = held_count;
   return backlog;
 }
 
@@ -109,7 +113,7 @@ Consumers::Consumers(Metadata& metadata) : metadata_(metadata) {
 
 std::set<std::string> Consumers::Of(std::string_view topic) const {
   std::set<std::string> groups = metadata_.clients().SubscribersOf(topic);
-  for (const auto& [group, offsets] : metadata_.offsets().OfTopic(topic)) groups.emplace(group);
+  for (const auto& [group, offsets] : metadata_.cursors().OfTopic(topic)) groups.emplace(group);
   if (const auto bound = bound_.find(wire::ParentOfLiteQueue(topic)); bound != bound_.end()) {
     const std::string_view lite_topic = wire::LiteTopicOfQueue(topic);
     for (const auto& [group, settings] : bound->second) {
@@ -125,8 +129,11 @@ bool Consumers::IsOwed(std::string_view group, std::string_view topic) const {
   // The offsets of a deleted group stay.
   const bool exists =
       metadata_.groups().FindAdmitted(group) != nullptr || SubscriptionGroups::IsSystem(group);
+  // BACKLOG-2: a member that is starting may not have named all its topics yet.
+  const milliseconds settling(metadata_.config().channel_expired_timeout_ms);
   return exists && group != kDrainGroup && !IsBound(group, topic) &&
-         IsStillConsumed(metadata_, group, topic);
+         (IsStillConsumed(metadata_, group, topic) ||
+          !metadata_.clients().HasKeptItsTopics(group, settling));
 }
 
 bool Consumers::IsBound(std::string_view group, std::string_view parent) const {

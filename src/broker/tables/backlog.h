@@ -26,9 +26,9 @@ namespace rmq::broker {
 struct Backlog {
   int32_t queue_id = 0;
   QueueOffset first;
-  QueueOffset next;  // For a group that pulls, it is `first` unless messages are owed.
+  QueueOffset next;  // For a group that pulls, it is `first`.
   QueueOffset end;
-  int64_t pending_count = 0;  // popped and not acknowledged, or owed (MEMBERS-6)
+  int64_t pending_count = 0;  // popped and not acknowledged, or held (CURSOR-8)
   // The offset that stands for the group's progress in reports which have only one. It may lie
   // outside of the queue. Empty: the group has not begun in this queue.
   std::optional<QueueOffset> consumed;
@@ -37,6 +37,9 @@ struct Backlog {
 
   [[nodiscard]] int64_t count() const { return pending_count + (end - next); }
 };
+
+// CURSOR-2: where a consumer that asks for the last offset begins in a queue from `min` to `end`.
+QueueOffset StartAtLast(const BrokerConfig& config, QueueOffset min, QueueOffset end);
 
 // BACKLOG-1: what `group` is owed of the messages from `queue.min` up to `queue.max`. The caller
 // may narrow that range.

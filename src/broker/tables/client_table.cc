@@ -99,9 +99,10 @@ const ClientChannel* HeardOfLast(const Members& members, std::string_view client
 
 }  // namespace
 
-std::vector<std::string> ConsumerGroup::MemberIds() const {
+std::vector<std::string> ConsumerGroup::MemberIds(std::optional<int64_t> of_set) const {
   std::vector<std::string> ids;
   for (const auto& [client_id, channel] : members) {
+    if (of_set.has_value() && channel.set != of_set) continue;
     if (ids.empty() || ids.back() != client_id) ids.push_back(client_id);
   }
   return ids;
@@ -115,9 +116,9 @@ const ClientChannel* ConsumerGroup::FindMember(std::string_view client_id) const
 bool ClientTable::Join(Members& members, Membership what, const ClientChannel& channel) {
   const auto known = FindOver(*channel.connection, members, channel.client_id);
   if (known != members.end()) {
-    auto subscriptions = std::move(known->second.subscriptions);
-    known->second = channel;
-    known->second.subscriptions = std::move(subscriptions);
+    ClientChannel former = std::exchange(known->second, channel);
+    known->second.subscriptions = std::move(former.subscriptions);
+    known->second.set = former.set;
     return false;
   }
   const bool is_new = !members.contains(channel.client_id);
@@ -175,8 +176,10 @@ bool ClientTable::RegisterConsumer(const ClientChannel& channel, const wire::Con
   member.consume_type = data.consume_type;
   member.consume_from_where = data.consume_from_where;
   SubscriptionChange changed;
+  const int64_t former_set = member.set;
   if (!without_subscriptions) {
     const auto before = std::exchange(member.subscriptions, SubscriptionsIn(data));
+    member.set = SetIdOf(*member.subscriptions);
     filters_.Replace(data.group_name, data.message_model == wire::MessageModel::kBroadcasting,
                      before.get(), member.subscriptions.get(), MemberFilters::End::kChanged);
     changed = AdoptSubscriptions(group, before.get(), *member.subscriptions);
@@ -190,7 +193,10 @@ bool ClientTable::RegisterConsumer(const ClientChannel& channel, const wire::Con
                  std::ranges::includes(group.subscriptions | std::views::keys,
                                        *member.subscriptions | std::views::keys));
   const bool has_named = member.subscriptions != nullptr;
-  if (tell && (is_new || changed.topics)) HasChanged(data.group_name, group);
+  if (changed.topics) group.topics_changed_at = executor_.Now();
+  // MEMBERS-6: the members divide the queues by their sets.
+  const bool has_moved = former_set != member.set && group.members.size() > 1;
+  if (tell && (is_new || changed.topics || has_moved)) HasChanged(data.group_name, group);
   return changed.any || !has_named;
 }
 
@@ -243,7 +249,11 @@ void ClientTable::Unsubscribe(ConsumerGroups::iterator group, const ClientChanne
   if (member.subscriptions == nullptr) return;
   const bool broadcasts = group->second.message_model == wire::MessageModel::kBroadcasting;
   filters_.Replace(group->first, broadcasts, member.subscriptions.get(), nullptr, end);
+  const size_t topic_count = group->second.subscriptions.size();
   DropSubscriptions(group->second, filters_.Find(group->first), *member.subscriptions);
+  if (group->second.subscriptions.size() != topic_count) {
+    group->second.topics_changed_at = executor_.Now();
+  }
   Index(group->first, group->second, *member.subscriptions);
 }
 
@@ -359,6 +369,11 @@ const ClientChannel* ClientTable::FindMemberOver(std::string_view name, uint64_t
   const auto member = std::find_if(
       begin, end, [&](const auto& one) { return one.second.connection->id() == connection; });
   return member == end ? nullptr : &member->second;
+}
+
+bool ClientTable::HasKeptItsTopics(std::string_view name, nanoseconds time) const {
+  const ConsumerGroup* group = FindConsumers(name);
+  return group != nullptr && executor_.Now() - group->topics_changed_at >= time;
 }
 
 const ConsumerGroup* ClientTable::FindConsumers(std::string_view group) const {

@@ -32,7 +32,7 @@
 namespace rmq::broker {
 
 // Who has sent a heartbeat. Guard makes it, and checks it again before a half message (ACCESS-29)
-// or an owed message (MEMBERS-8) goes to that client.
+// goes to that client.
 struct ClientIdentity {
   std::string user;          // empty: not authenticated
   std::string password_tag;  // changes with the user's password
@@ -52,6 +52,7 @@ struct ClientChannel {
   wire::ConsumeType consume_type = wire::ConsumeType::kPassively;
   wire::ConsumeFromWhere consume_from_where = wire::ConsumeFromWhere::kLastOffset;
   std::shared_ptr<const MemberSubscriptions> subscriptions = nullptr;
+  int64_t set = -1;  // SetIdOf its subscriptions
 };
 
 // By client id; each connection once.
@@ -64,6 +65,7 @@ struct ConsumerGroup {
   // BROKER-33: one for each topic that a member subscribes to.
   std::map<std::string, wire::SubscriptionData, std::less<>> subscriptions;
   Members members;
+  Tick topics_changed_at;  // when a topic last came or went
   // For surveys: the last pull of each topic and queue.
   struct Pull {
     uint64_t connection = 0;
@@ -75,7 +77,7 @@ struct ConsumerGroup {
   // Of several with one client id the one that was heard of last; null if there is none.
   const ClientChannel* FindMember(std::string_view client_id) const;
   // Sorted, and each once: a second one would get queues that no member takes.
-  std::vector<std::string> MemberIds() const;
+  std::vector<std::string> MemberIds(std::optional<int64_t> of_set = std::nullopt) const;
 };
 
 class ClientTable {
@@ -118,6 +120,8 @@ class ClientTable {
   const ConsumerGroup* FindSubscribers(std::string_view group) const;
 
   const ConsumerGroup* FindConsumers(std::string_view group) const;
+  // Whether the group has members, and has subscribed to the same topics for so long.
+  [[nodiscard]] bool HasKeptItsTopics(std::string_view group, nanoseconds time) const;
   // The member of `group` whose heartbeats come over that connection; null if there is none.
   const ClientChannel* FindMemberOver(std::string_view group, uint64_t connection) const;
   MemberFilters& filters() { return filters_; }

@@ -210,10 +210,10 @@ SIM_TEST(OffsetsFile, HasTheFormOfApaches) {
                        R"("%RETRY%G@G":{0:1},"nonsense":{0:9},"T@a@b":{0:2}}})");
   TestTables tables(ctx, sim);
   ASSERT_TRUE(tables.Load());
-  EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{5});
-  EXPECT_EQ(tables.offsets.Find("G", "T", 1), QueueOffset{6});
-  EXPECT_EQ(tables.offsets.Find("G", "T", 2), std::nullopt);
-  EXPECT_EQ(tables.offsets.Find("a@b", "T", 0), QueueOffset{2});
+  EXPECT_EQ(tables.offsets.OffsetOf("G", "T", 0), QueueOffset{5});
+  EXPECT_EQ(tables.offsets.OffsetOf("G", "T", 1), QueueOffset{6});
+  EXPECT_EQ(tables.offsets.OffsetOf("G", "T", 2), std::nullopt);
+  EXPECT_EQ(tables.offsets.OffsetOf("a@b", "T", 0), QueueOffset{2});
   EXPECT_THAT(tables.offsets.TopicsOf("G"), ElementsAre("%RETRY%G", "T"));
   EXPECT_THAT(tables.offsets.GroupsOf("T"), ElementsAre("G", "a@b"));
   tables.offsets.Commit("G", "T", 0, QueueOffset{7});
@@ -234,16 +234,16 @@ SIM_TEST(OffsetsFile, IsCompletedFromTheOneOfEnableLmq) {
       R"({"lmqOffsetTable":{"%LMQ%a@G":3},"offsetTable":{"T@G":{0:9},"T@H":{0:7}}})");
   TestTables tables(ctx, sim);
   ASSERT_TRUE(tables.Load());
-  EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{5});
-  EXPECT_EQ(tables.offsets.Find("H", "T", 0), QueueOffset{7});
+  EXPECT_EQ(tables.offsets.OffsetOf("G", "T", 0), QueueOffset{5});
+  EXPECT_EQ(tables.offsets.OffsetOf("H", "T", 0), QueueOffset{7});
 
   // But not again: what is deleted stays so.
   tables.offsets.RemoveGroup("H");
   ASSERT_TRUE(tables.Save());
   TestTables later(ctx, sim);
   ASSERT_TRUE(later.Load());
-  EXPECT_EQ(later.offsets.Find("G", "T", 0), QueueOffset{5});
-  EXPECT_EQ(later.offsets.Find("H", "T", 0), std::nullopt);
+  EXPECT_EQ(later.offsets.OffsetOf("G", "T", 0), QueueOffset{5});
+  EXPECT_EQ(later.offsets.OffsetOf("H", "T", 0), std::nullopt);
 }
 
 // CONFIG-FILE-8: a changed bit would make it a new file, with other offsets.
@@ -256,7 +256,7 @@ SIM_TEST(OffsetsFile, OfEnableLmqIsRepairedFromItsTwin) {
   sim.disk().DropCache();
   TestTables later(ctx, sim);
   ASSERT_TRUE(later.Load());
-  EXPECT_EQ(later.offsets.Find("H", "T", 0), QueueOffset{7});
+  EXPECT_EQ(later.offsets.OffsetOf("H", "T", 0), QueueOffset{7});
 }
 
 SIM_TEST(ConsumerOffsets, StayWhenAGroupOrATopicGoesWhoseNameBeginsAlike) {
@@ -266,10 +266,10 @@ SIM_TEST(ConsumerOffsets, StayWhenAGroupOrATopicGoesWhoseNameBeginsAlike) {
       tables.offsets.Commit(group, topic, 0, QueueOffset{1});
   }
   tables.offsets.RemoveGroup("bill");
-  EXPECT_EQ(tables.offsets.Find("bill", "orders", 0), std::nullopt);
+  EXPECT_EQ(tables.offsets.OffsetOf("bill", "orders", 0), std::nullopt);
   tables.Apply(tables.offsets.Encode({.remove_topic = "order"}));
-  EXPECT_EQ(tables.offsets.Find("billing", "order", 0), std::nullopt);
-  EXPECT_EQ(tables.offsets.Find("billing", "orders", 0), QueueOffset{1});
+  EXPECT_EQ(tables.offsets.OffsetOf("billing", "order", 0), std::nullopt);
+  EXPECT_EQ(tables.offsets.OffsetOf("billing", "orders", 0), QueueOffset{1});
 }
 
 // BROKER-ADMIN-14: where the old queue was reset to, the new one has other messages.
@@ -277,10 +277,10 @@ SIM_TEST(ConsumerOffsets, AResetEndsWithItsQueue) {
   TestTables tables(ctx, sim);
   tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"cleaned@G", {{0, 5}}}}}));
   tables.offsets.BeginAnew("cleaned", 0);
-  EXPECT_EQ(tables.offsets.FollowReset("G", "cleaned", 0, QueueOffset{0}, Tick{}), std::nullopt);
+  EXPECT_EQ(tables.offsets.FollowReset("G", "cleaned", 0, QueueOffset{0}), std::nullopt);
   tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"deleted@G", {{0, 5}}}}}));
   tables.Apply(tables.offsets.Encode({.remove_topic = "deleted"}));
-  EXPECT_EQ(tables.offsets.FollowReset("G", "deleted", 0, QueueOffset{0}, Tick{}), std::nullopt);
+  EXPECT_EQ(tables.offsets.FollowReset("G", "deleted", 0, QueueOffset{0}), std::nullopt);
 }
 
 // BROKER-ADMIN-15: they may belong to different members.
@@ -288,9 +288,9 @@ SIM_TEST(ConsumerOffsets, AResetOfOneQueueOutlivesThatOfAnother) {
   TestTables tables(ctx, sim);
   for (const int32_t queue : {0, 1})
     tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"T@G", {{queue, 5}}}}}));
-  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 0, QueueOffset{9}, Tick{}), QueueOffset{5});
-  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 0, QueueOffset{5}, Tick{}), std::nullopt);
-  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 1, QueueOffset{9}, Tick{}), QueueOffset{5});
+  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 0, QueueOffset{9}), QueueOffset{5});
+  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 0, QueueOffset{5}), std::nullopt);
+  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 1, QueueOffset{9}), QueueOffset{5});
 }
 
 // CONFIG-FILE-5: a crash takes a group back by what it committed since the last time, never more.
@@ -383,7 +383,7 @@ SIM_TEST(ConfigFiles, AreReadAsEditorsOfWindowsSaveThem) {
                          R"({"offsetTable":{"orders@billing":{0:2}}})");
     TestTables tables(ctx, sim);
     ASSERT_TRUE(tables.Load());
-    EXPECT_EQ(tables.offsets.Find("billing", "orders", 0), QueueOffset{6});
+    EXPECT_EQ(tables.offsets.OffsetOf("billing", "orders", 0), QueueOffset{6});
   }
 }
 

@@ -1,5 +1,7 @@
 #include "broker/tables/member_filters.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <ranges>
 #include <utility>
@@ -7,6 +9,7 @@
 #include <numeric>
 #include <tuple>
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/sim_assert.h"
 #include "filter/canonical_expression.h"
 #include "wire/name_rules.h"
@@ -15,18 +18,6 @@ namespace rmq::broker {
 namespace {
 
 constexpr ptrdiff_t kMostFiltersWithoutMember = 16;
-
-SelectorPtr ParseFilter(const FilterKey& key) {
-  if (!key.is_sql) {
-    auto tags = filter::TagExpression::Parse(key.expression);
-    if (!tags.has_value()) return nullptr;
-    return std::make_shared<const filter::MessageSelector>(*std::move(tags));
-  }
-  auto sql = filter::SqlExpression::Parse(key.expression);
-  if (!sql.has_value()) return nullptr;
-  return std::make_shared<const filter::MessageSelector>(
-      std::make_shared<const filter::SqlExpression>(*std::move(sql)));
-}
 
 bool IsSharedTopic(std::string_view topic) {
   return !wire::IsRetryTopic(topic) && !wire::IsLmq(topic);
@@ -49,6 +40,29 @@ void LimitGraceTimes(TopicFilters& topic) {
 
 }  // namespace
 
+SelectorPtr ParseFilter(const FilterKey& key) {
+  if (!key.is_sql) {
+    auto tags = filter::TagExpression::Parse(key.expression);
+    if (!tags.has_value()) return nullptr;
+    return std::make_shared<const filter::MessageSelector>(*std::move(tags));
+  }
+  auto sql = filter::SqlExpression::Parse(key.expression);
+  if (!sql.has_value()) return nullptr;
+  return std::make_shared<const filter::MessageSelector>(
+      std::make_shared<const filter::SqlExpression>(*std::move(sql)));
+}
+
+int64_t SetIdOf(const MemberSubscriptions& subscriptions) {
+  constexpr uint64_t kLargestId = (uint64_t{1} << 52) - 1;  // Any parser of JSON reads it exactly.
+  std::string text;
+  for (const auto& [topic, named] : subscriptions) {
+    if (!IsSharedTopic(topic)) continue;
+    fmt::format_to(std::back_inserter(text), "{} {} {:?}\n", topic, named.key.is_sql,
+                   named.key.expression);
+  }
+  return static_cast<int64_t>(StableHash(text) % kLargestId) + 1;
+}
+
 FilterKey FilterKey::Of(std::string_view type, std::string_view expression) {
   return {.is_sql = type == filter::kSqlType,
           .expression = filter::CanonicalExpression(type, expression)};
@@ -70,6 +84,35 @@ bool GroupFilters::DiffersIn(std::string_view topic) const {
   return found != nullptr && found->differs();
 }
 
+bool GroupFilters::TakesAnyRetry() const {
+  return std::ranges::any_of(sets | std::views::values, &KnownSet::takes_any_retry);
+}
+
+void MemberFilters::JoinSet(Groups::iterator group, const MemberSubscriptions& subscriptions) {
+  const auto [entry, is_new] = group->second.sets.try_emplace(SetIdOf(subscriptions));
+  KnownSet& set = entry->second;
+  ++set.member_count;
+  set.left_at.reset();
+  const std::string retry_topic = wire::RetryTopic(group->first);
+  set.reads_retries = subscriptions.contains(retry_topic);
+  for (const auto& [topic, named] : subscriptions) {
+    if (topic == retry_topic) continue;
+    set.takes_any_retry |= !IsSharedTopic(topic) || wire::IsDlqTopic(topic);
+    if (!is_new || !IsSharedTopic(topic)) continue;
+    set.filters.push_back({topic, named.key.is_sql, named.key.expression});
+  }
+  set.takes_any_retry |= set.filters.empty();
+  if (is_new) set.number = ++version_;
+}
+
+void MemberFilters::LeaveSet(GroupFilters& group, const MemberSubscriptions& subscriptions,
+                             bool has_grace) {
+  const auto set = group.sets.find(SetIdOf(subscriptions));
+  if (--set->second.member_count > 0) return;
+  set->second.left_at = executor_.Now();
+  if (!has_grace || group.sets.size() >= kMostSets) group.sets.erase(set);
+}
+
 void MemberFilters::Replace(const std::string& name, bool broadcasts,
                             const MemberSubscriptions* before, const MemberSubscriptions* now,
                             End end) {
@@ -81,6 +124,7 @@ void MemberFilters::Replace(const std::string& name, bool broadcasts,
       end == End::kUnregistered && filters.member_count == 1 && !differing_.contains(name);
   if (now != nullptr) {
     ++filters.member_count;
+    JoinSet(group, *now);
     for (const auto& [topic, subscription] : *now) {
       KnownFilter& filter = Learn(group, subscription.data, subscription.key);
       ++filter.member_count;
@@ -91,9 +135,9 @@ void MemberFilters::Replace(const std::string& name, bool broadcasts,
   if (before != nullptr) {
     RMQ_ASSERT(filters.member_count > 0);
     --filters.member_count;
-    for (const auto& [topic, subscription] : *before) {
-      Release(filters, subscription, end != End::kChanged && !has_stopped && !broadcasts);
-    }
+    const bool has_grace = end != End::kChanged && !has_stopped && !broadcasts;
+    LeaveSet(filters, *before, has_grace);
+    for (const auto& [topic, subscription] : *before) Release(filters, subscription, has_grace);
   }
   const auto key_of = [](const auto& entry) { return std::tie(entry.first, entry.second.key); };
   if (before == nullptr || now == nullptr ||
@@ -123,7 +167,11 @@ void MemberFilters::Release(GroupFilters& group, const MemberSubscription& subsc
   KnownFilter& filter = topic.filters.at(subscription.key);
   RMQ_ASSERT(filter.member_count > 0 && topic.member_count >= filter.member_count);
   --topic.member_count;
-  if (--filter.member_count > 0 || !has_grace || !topic.is_shared) return;
+  if (--filter.member_count > 0 || !topic.is_shared) return;
+  if (!has_grace) {
+    topic.replaced_at = executor_.Now();
+    return;
+  }
   filter.left_at = executor_.Now();
   LimitGraceTimes(topic);
 }
@@ -141,7 +189,8 @@ void MemberFilters::Tell(Groups::iterator group, const std::string& topic, Topic
 void MemberFilters::Tidy(Groups::iterator group) {
   GroupFilters& filters = group->second;
   bool differs = false;
-  bool has_grace = false;
+  bool has_grace = std::ranges::any_of(filters.sets | std::views::values,
+                                       [](const KnownSet& set) { return set.member_count == 0; });
   for (auto& [name, topic] : filters.topics) {
     RMQ_SIM_ASSERT(std::cmp_equal(
         std::transform_reduce(
@@ -153,7 +202,8 @@ void MemberFilters::Tidy(Groups::iterator group) {
       Tell(group, name, topic);
     }
     differs |= topic.differs() || (!topic.filters.empty() && filters.IsLackedBySome(topic));
-    has_grace |= std::ranges::any_of(topic.filters | std::views::values, IsInGraceTime);
+    has_grace |= topic.replaced_at.has_value() ||
+                 std::ranges::any_of(topic.filters | std::views::values, IsInGraceTime);
   }
   std::erase_if(filters.topics, [](const auto& topic) { return topic.second.filters.empty(); });
   if (differs) {
@@ -166,7 +216,9 @@ void MemberFilters::Tidy(Groups::iterator group) {
   } else {
     with_grace_.erase(group->first);
   }
-  if (filters.topics.empty() && filters.member_count == 0) groups_.erase(group);
+  if (!filters.topics.empty() || filters.member_count > 0) return;
+  with_grace_.erase(group->first);
+  groups_.erase(group);
 }
 
 void MemberFilters::SetRecorded(const wire::ConsumerData& recorded) {
@@ -226,9 +278,18 @@ void MemberFilters::Expire(const Timeouts& timeouts) {
   for (const auto& [name, filters] : differing_) names.insert(name);
   for (const std::string& name : names) {
     const auto group = groups_.find(name);
+    std::erase_if(group->second.sets, [&](const auto& set) {
+      return set.second.member_count == 0 &&
+             now - set.second.left_at.value_or(now) >=
+                 (group->second.member_count > 0 ? timeouts.grace : timeouts.grace_without_members);
+    });
     for (auto& [topic_name, topic] : group->second.topics) {
       const milliseconds grace =
           topic.member_count > 0 ? timeouts.grace : timeouts.grace_without_members;
+      if (topic.replaced_at.has_value() && now - *topic.replaced_at >= timeouts.grace) {
+        topic.replaced_at.reset();
+        if (changed_) changed_(name, topic_name, Change::kBecameIdle);
+      }
       for (auto& [key, filter] : topic.filters) {
         if (now - filter.left_at.value_or(now) >= grace) filter.left_at.reset();
         if (filter.is_idle || !topic.differs() || now - filter.popped_at < timeouts.idle) continue;

@@ -58,21 +58,20 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       log_(runtime, store),
       topics_(log_, config, runtime.clock()),
       groups_(log_, config, runtime.clock()),
-      offsets_(runtime.clock()),
+      cursors_(log_, runtime.clock()),
       queue_locks_(log_, runtime.clock()),
       subscriptions_(log_, clients, runtime.clock()),
       deliveries_(log_, runtime, store, config.ToTimerOptions()),
-      leases_(log_, offsets_, runtime.clock()),
       catalog_(config.broker_name),
       floors_(store.floors()),
       grace_periods_(log_, runtime.clock()),
       recoveries_(log_),
       stored_bytes_(log_, config, store, runtime.clock()),
-      owed_(offsets_, runtime.clock()),
       files_(runtime.log(),
-             {&topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &leases_,
-              &request_modes_, &users_, &rewinds_, &catalog_, &floors_, &lite_subscriptions_,
-              &grace_periods_, &shared_settings_, &recoveries_, &stored_bytes_, &owed_}) {
+             {&topics_, &groups_, &cursors_, &queue_locks_, &subscriptions_,
+              &cursors_.pending_records(), &request_modes_, &users_, &rewinds_, &catalog_, &floors_,
+              &lite_subscriptions_, &grace_periods_, &shared_settings_, &recoveries_,
+              &stored_bytes_, &cursors_.owed_records()}) {
   for (StateMachine* table : files_.tables()) log_.Add(*table);
   log_.Add(deliveries_);  // It has files of its own.
   store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });
@@ -144,7 +143,7 @@ void Metadata::AdoptStoredTopics() {
 
 // POP-17.
 Result<void> Metadata::ReplaceLeases(Context& ctx, const std::vector<QueueChange>& queues) {
-  leases_.Adopt(queues);
+  cursors_.AdoptLeases(queues);
   return Save(ctx);
 }
 
@@ -168,7 +167,7 @@ void Metadata::Start() {
   executor.Spawn(gate_, "save metadata", [this](Context& ctx) { SavePeriodically(ctx); });
   executor.Spawn(gate_, "save topics", [this](Context& ctx) { SaveWhenTopicsChange(ctx); });
   executor.Spawn(gate_, "flush offsets", [this](Context& ctx) { FlushOffsetsPeriodically(ctx); });
-  executor.Spawn(gate_, "write leases", [this](Context& ctx) { leases_.Run(ctx); });
+  executor.Spawn(gate_, "write cursors", [this](Context& ctx) { cursors_.Run(ctx, log_); });
 }
 
 void Metadata::Stop(Context& ctx) {
@@ -186,7 +185,7 @@ Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
   static_cast<void>(deliveries_.Save(ctx, *directory_));
   const CommitLogOffset end = store_.MaxCommitLogOffset();
   // HA-14: another master's progress may pass over transactions whose commits this log lacks.
-  if (diverged && offsets_.applied_offset() > end) offsets_.RemoveGroup(wire::kTransGroup);
+  if (diverged && cursors_.applied_offset() > end) cursors_.RemoveGroup(wire::kTransGroup);
   for (StateMachine* table : log_.tables()) {
     if (table->applied_offset() <= end) continue;
     RMQ_REACHED("broker: a table is ahead of the log");
@@ -217,9 +216,7 @@ bool Metadata::ClampOffsets() {
     if (config != nullptr && wire::HasBatchQueues(*config)) return QueueOffset{INT64_MAX};
     return store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
   };
-  const bool had_leases_behind = leases_.ClampTo(max);
-  const bool had_owed_behind = owed_.ClampTo(max);
-  return offsets_.ClampTo(max) || had_leases_behind || had_owed_behind;
+  return cursors_.ClampTo(max, store_.MaxCommitLogOffset());
 }
 
 Result<runtime::Mutex::Guard> Metadata::LockChanges(Context& ctx) {
@@ -231,26 +228,27 @@ Result<runtime::Mutex::Guard> Metadata::LockChanges(Context& ctx) {
 
 // META-10. No record of commits follows a reset that is not applied yet: it would undo the reset.
 Result<void> Metadata::FlushOffsets(Context& ctx) {
-  while (log_.HasProposalFor(offsets_)) RMQ_TRY(log_.AwaitProposed(ctx));
+  while (log_.HasProposalFor(cursors_)) RMQ_TRY(log_.AwaitProposed(ctx));
   if (!log_.is_master()) return {};
+  const uint64_t submitted = cursors_.last_number();
   std::vector<MetadataLog::Outcome> outcomes;
-  for (OffsetsChange& change : offsets_.TakeUnlogged(log_.max_change_size())) {
+  for (OffsetsChange& change : cursors_.TakeUnlogged(log_.max_change_size())) {
     auto outcome = outcomes.emplace_back(std::make_shared<runtime::Future<Result<void>>>());
-    std::vector<TableChange> record = {offsets_.Encode(change)};
+    std::vector<TableChange> record = {cursors_.Encode(change)};
     log_.Propose(std::move(record), Flush::kAsMessages,
                  [this, outcome, commits = std::move(change.commit)](const Result<void>& done) {
-                   if (!done.has_value()) offsets_.MarkUnlogged(commits);
+                   if (!done.has_value()) cursors_.MarkUnlogged(commits);
                    outcome->Set(done);
                  });
   }
   for (const MetadataLog::Outcome& outcome : outcomes) RMQ_TRY(MetadataLog::Await(ctx, outcome));
-  return {};
+  return cursors_.AwaitLogged(ctx, submitted);
 }
 
 void Metadata::FlushOffsetsPeriodically(Context& ctx) {
   for (;;) {
-    while (!log_.is_master() || !offsets_.has_unlogged()) {
-      if (!offsets_.unlogged_added().Wait(ctx).has_value()) return;
+    while (!log_.is_master() || !cursors_.has_unlogged()) {
+      if (!cursors_.unlogged_added().Wait(ctx).has_value()) return;
     }
     if (!ctx.SleepFor(kOffsetsInterval).has_value()) return;
     if (!FlushOffsets(ctx).has_value() && !ctx.SleepFor(kMetadataRetryPause).has_value()) return;
@@ -326,8 +324,10 @@ void Metadata::SaveWhenTopicsChange(Context& ctx) {
 store::Pin Metadata::OldestNeeded() const {
   const bool saved = !log_.has_unapplied_records() && log_.applied_offset() <= checkpoint_;
   using enum store::Pin::Holder;
-  return store::Older(saved ? store::Pin{} : store::Pin{.from = checkpoint_, .holder = kTables},
-                      {.from = recoveries_.OldestNeeded(), .holder = kRecovery});
+  return store::Older(
+      store::Older(saved ? store::Pin{} : store::Pin{.from = checkpoint_, .holder = kTables},
+                   {.from = recoveries_.OldestNeeded(), .holder = kRecovery}),
+      {.from = cursors_.OldestHeld(), .holder = kDelay});
 }
 
 // --- replicas ---
@@ -358,8 +358,8 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
   // META-15: a member that is elected next must log the offsets that this leader has not.
   if (!config_.ha.elects()) {
     // HA-14: without its record, nothing says how much of the log this progress rests on.
-    if (offsets_.HasUnloggedOf(wire::kTransGroup)) offsets_.RemoveGroup(wire::kTransGroup);
-    offsets_.ForgetUnlogged();
+    if (cursors_.HasUnloggedOf(wire::kTransGroup)) cursors_.RemoveGroup(wire::kTransGroup);
+    cursors_.ForgetUnlogged();
   }
   lacking_.clear();
   snapshot_installed_.NotifyAll();
@@ -374,8 +374,8 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
 Result<void> Metadata::LogWillBeCut(Context& ctx) {
   RMQ_SIM_ASSERT(!log_.is_master());
   log_.ChangedOutsideLog();
-  offsets_.RemoveGroup(wire::kTransGroup);
-  offsets_.ForgetUnlogged();  // HA-43
+  cursors_.RemoveGroup(wire::kTransGroup);
+  cursors_.ForgetUnlogged();  // HA-43
   RMQ_TRY(deliveries_.Forget(ctx, *directory_));
   return Save(ctx);
 }

@@ -12,14 +12,12 @@
 #include "broker/config/broker_config.h"
 #include "broker/tables/catalog_table.h"
 #include "broker/tables/client_table.h"
-#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/cursors.h"
 #include "broker/tables/delivery_progress.h"
 #include "broker/tables/grace_periods.h"
 #include "broker/tables/lite_subscriptions.h"
 #include "broker/tables/message_floors.h"
 #include "broker/tables/metadata_log.h"
-#include "broker/tables/owed_messages.h"
-#include "broker/tables/pop_leases.h"
 #include "broker/tables/queue_locks.h"
 #include "broker/tables/recoveries.h"
 #include "broker/tables/request_modes.h"
@@ -85,15 +83,15 @@ class Metadata {
   Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot);
   Result<void> LogWillBeCut(Context& ctx);
 
+  [[nodiscard]] const BrokerConfig& config() const { return config_; }
   MetadataLog& log() { return log_; }
   Topics& topics() { return topics_; }
   SubscriptionGroups& groups() { return groups_; }
-  ConsumerOffsets& offsets() { return offsets_; }
+  Cursors& cursors() { return cursors_; }
   ClientTable& clients() { return clients_; }
   QueueLocks& queue_locks() { return queue_locks_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   DeliveryProgress& deliveries() { return deliveries_; }
-  PopLeases& leases() { return leases_; }
   RequestModes& request_modes() { return request_modes_; }
   Users& users() { return users_; }
   CatalogTable& catalog() { return catalog_; }
@@ -104,7 +102,6 @@ class Metadata {
   SharedSettingsTable& shared_settings() { return shared_settings_; }
   Recoveries& recoveries() { return recoveries_; }
   StoredBytes& stored_bytes() { return stored_bytes_; }
-  OwedMessages& owed() { return owed_; }
   store::MessageStore& store() { return store_; }
   runtime::Directory& directory() { return *directory_; }
 
@@ -123,11 +120,10 @@ class Metadata {
   MetadataLog log_;
   Topics topics_;
   SubscriptionGroups groups_;
-  ConsumerOffsets offsets_;
+  Cursors cursors_;
   QueueLocks queue_locks_;
   Subscriptions subscriptions_;
   DeliveryProgress deliveries_;
-  PopLeases leases_;
   RequestModes request_modes_;
   Users users_;
   Rewinds rewinds_;
@@ -138,7 +134,6 @@ class Metadata {
   SharedSettingsTable shared_settings_;
   Recoveries recoveries_;
   StoredBytes stored_bytes_;
-  OwedMessages owed_;
 
   std::unique_ptr<runtime::Directory> directory_;
   TableFiles files_;

@@ -42,8 +42,7 @@ class MetadataLog final : public Proposer {
   [[nodiscard]] bool HasProposalFor(const StateMachine& table) const;
   // Writes a record that changes nothing. Its status holds for all of the log in front of it.
   Result<store::PutStatus> ProbeDurability(Context& ctx);
-  // The most JSON that surely fits into one record.
-  [[nodiscard]] size_t max_change_size() const;
+  [[nodiscard]] size_t max_change_size() const override;
 
   // REQUIRES: all of the log is applied.
   void BecomeMaster(int64_t term);

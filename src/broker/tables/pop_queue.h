@@ -3,7 +3,7 @@
 //   done ... │ pending, or done ... │ never handed out ...
 //          floor                   next
 //
-// A pending message takes about 64 bytes. Times named `due` are those of PopLeases::now(). Pure.
+// A pending message takes about 64 bytes. Times named `due` are those of Cursors::now(). Pure.
 #pragma once
 
 #include <cstddef>

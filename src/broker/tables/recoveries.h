@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/cursors.h"
 #include "broker/tables/metadata_log.h"
 #include "broker/tables/state_machine.h"
 #include "wire/recovery.h"

@@ -16,7 +16,7 @@ inline bool IsOfAConsumingGroup(Metadata& metadata, std::string_view retry_topic
   const std::string_view group = retry_topic.substr(wire::kRetryTopicPrefix.size());
   if (metadata.groups().FindAdmitted(group) == nullptr) return false;
   return metadata.clients().FindSubscribers(group) != nullptr ||
-         metadata.offsets().HasOffsets(group);
+         metadata.cursors().HasOffsets(group);
 }
 
 }  // namespace rmq::broker

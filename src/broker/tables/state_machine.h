@@ -54,6 +54,8 @@ class Proposer {
   // META-12: fails with kResourceExhausted while too many proposals wait. Ask before each change
   // that clients repeat.
   [[nodiscard]] virtual Result<void> CheckRoom() const = 0;
+  // The most JSON that surely fits into one record.
+  [[nodiscard]] virtual size_t max_change_size() const = 0;
   // `done` may be empty. REQUIRES: is_master().
   virtual void Propose(std::vector<TableChange> changes, Flush flush, Done done) = 0;
   // The same for a caller that waits. `done` is called before the outcome is set.

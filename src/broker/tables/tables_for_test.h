@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/config/broker_config.h"
-#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/cursors.h"
 #include "broker/tables/queue_locks.h"
 #include "broker/tables/subscription_groups.h"
 #include "broker/tables/table_files.h"
@@ -27,7 +27,7 @@ class TestTables final : public Proposer {
   TestTables(Context& ctx, sim::Simulation& sim, const BrokerConfig& config)
       : topics(*this, config, sim.runtime().clock()),
         groups(*this, config, sim.runtime().clock()),
-        offsets(sim.runtime().clock()),
+        offsets(*this, sim.runtime().clock()),
         locks(*this, sim.runtime().clock()),
         ctx_(ctx),
         files_(sim.runtime().log(), {&topics, &groups, &offsets, &locks}),
@@ -51,6 +51,7 @@ class TestTables final : public Proposer {
 
   [[nodiscard]] bool is_master() const override { return true; }
   [[nodiscard]] Result<void> CheckRoom() const override { return {}; }
+  [[nodiscard]] size_t max_change_size() const override { return 1 << 16; }
   void Propose(std::vector<TableChange> changes, Flush /*flush*/, Done done) override {
     for (const TableChange& change : changes) Apply(change, /*own=*/true);
     if (done) done({});
@@ -58,7 +59,7 @@ class TestTables final : public Proposer {
 
   Topics topics;
   SubscriptionGroups groups;
-  ConsumerOffsets offsets;
+  Cursors offsets;
   QueueLocks locks;
 
  private:

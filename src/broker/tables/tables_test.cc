@@ -63,7 +63,7 @@ SIM_TEST(ConsumerOffsets, AreNotTakenBackByTheMastersOwnRecord) {
   ASSERT_EQ(changes.size(), 1U);
   tables.offsets.Commit("G", "T", 0, QueueOffset{9});
   tables.Apply(tables.offsets.Encode(changes[0]), /*own=*/true);
-  EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{9});
+  EXPECT_EQ(tables.offsets.OffsetOf("G", "T", 0), QueueOffset{9});
   EXPECT_TRUE(tables.offsets.has_unlogged());
 }
 
@@ -112,7 +112,7 @@ SIM_TEST(ConsumerOffsets, OfASlaveThatHasMissedAResetAreNotTaken) {
   slave.offsets.Commit("G", "T", 0, QueueOffset{90});
   master.Apply(master.offsets.Encode({.reset = OffsetTable{{"T@G", {{0, 10}}}}}));
   ASSERT_TRUE(master.offsets.RaiseToUnlogged(slave.offsets.UnloggedToJson()).has_value());
-  EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{10});
+  EXPECT_EQ(master.offsets.OffsetOf("G", "T", 0), QueueOffset{10});
 }
 
 // META-4.
@@ -141,11 +141,11 @@ SIM_TEST(ConsumerOffsets, OfAMasterAreInItsSnapshotOnlyAsTheirRecordsHaveThem) {
   EXPECT_EQ(JsonOf(ctx, master.offsets), JsonOf(ctx, replica.offsets));
   apply(first);
   EXPECT_EQ(JsonOf(ctx, master.offsets), JsonOf(ctx, replica.offsets));
-  EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{9});
+  EXPECT_EQ(master.offsets.OffsetOf("G", "T", 0), QueueOffset{9});
 
   master.offsets.BecomeReplica();
   EXPECT_EQ(JsonOf(ctx, master.offsets), JsonOf(ctx, replica.offsets));
-  EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{5});
+  EXPECT_EQ(master.offsets.OffsetOf("G", "T", 0), QueueOffset{5});
   EXPECT_FALSE(master.offsets.has_unlogged());
 }
 
@@ -157,19 +157,19 @@ SIM_TEST(PopLeases, OfAMasterAreInItsSnapshotOnlyAsTheirRecordsHaveThem) {
   ClientTable clients(ctx.executor(), nullptr);
   Metadata metadata(sim.runtime(), config, *store, clients);
   metadata.Load(ctx).value();
+  Cursors& cursors = metadata.cursors();
+  cursors.AdoptLeases({{.key = "T@G", .next = 0}});
   metadata.BecomeMaster(ctx, /*term=*/1, /*diverged=*/false).value();
-  PopLeases& leases = metadata.leases();
-  leases.Adopt({{.key = "T@G", .next = 0}});
   metadata.Start();
-  leases.Submit({.key = "T@G", .from = 0, .next = 3});
-  EXPECT_THAT(JsonOf(ctx, leases), testing::HasSubstr(R"("next":0)"));
+  cursors.Submit({.key = "T@G", .from = 0, .next = 3});
+  EXPECT_THAT(JsonOf(ctx, cursors.pending_records()), testing::HasSubstr(R"("next":0)"));
   ctx.SleepFor(seconds(1)).value();
-  leases.Submit({.key = "T@G", .from = 3, .next = 7});
-  EXPECT_THAT(JsonOf(ctx, leases), testing::HasSubstr(R"("next":3)"));
-  EXPECT_EQ(leases.Find("T@G", 0)->next(), 7);
+  cursors.Submit({.key = "T@G", .from = 3, .next = 7});
+  EXPECT_THAT(JsonOf(ctx, cursors.pending_records()), testing::HasSubstr(R"("next":3)"));
+  EXPECT_EQ(cursors.LeasesOf("T@G", 0)->next(), 7);
 
   metadata.log().BecomeReplica();
-  EXPECT_EQ(leases.Find("T@G", 0)->next(), 3);
+  EXPECT_EQ(cursors.LeasesOf("T@G", 0)->next(), 3);
   metadata.Stop(ctx);
   store->Close(ctx).value();
 }
@@ -200,9 +200,9 @@ SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
   const auto progress_at_slave = [&] {
     const Bytes snapshot = master.TakeSnapshot(ctx).value();
     slave.InstallSnapshot(ctx, snapshot.text()).value();
-    return slave.offsets().Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
+    return slave.cursors().OffsetOf(wire::kTransGroup, wire::kTransHalfTopic, 0);
   };
-  ConsumerOffsets& offsets = master.offsets();
+  Cursors& offsets = master.cursors();
   offsets.Commit(wire::kTransGroup, wire::kTransHalfTopic, 0, QueueOffset{5});
   EXPECT_EQ(progress_at_slave(), std::nullopt);
 

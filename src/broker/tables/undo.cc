@@ -17,7 +17,7 @@ constexpr size_t kMostTopicsOfUndo = 10'000;
 // Members that broadcast keep their offsets themselves.
 std::set<std::string> GroupsWithPositions(Metadata& metadata, const std::string& topic) {
   std::set<std::string> groups = Consumers(metadata).Of(topic);
-  for (const auto& [group, offsets] : metadata.offsets().OfTopic(topic)) groups.emplace(group);
+  for (const auto& [group, offsets] : metadata.cursors().OfTopic(topic)) groups.emplace(group);
   std::erase_if(groups, [&](const std::string& group) {
     const ConsumerGroup* online = metadata.clients().FindConsumers(group);
     return group == kDrainGroup ||
@@ -91,7 +91,7 @@ RecoveryEntry UndoOf(Metadata& metadata, std::string_view group, const OffsetTab
 // The entry gets records of its own, because one record may delete many groups.
 void KeepOffsetsOfGroup(Metadata& metadata, const std::string& group) {
   const OffsetTable offsets =
-      metadata.offsets().Clone(group, group, "").replace.value_or(OffsetTable());
+      metadata.cursors().Clone(group, group, "").replace.value_or(OffsetTable());
   if (offsets.empty()) return;
   metadata.log().Propose({metadata.recoveries().Adding(UndoOf(metadata, group, offsets))},
                          Flush::kAsMessages, nullptr);

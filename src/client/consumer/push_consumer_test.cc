@@ -1772,7 +1772,7 @@ SIM_TEST(PushConsumer, ConsumesAMessageDirectlyWhenItIsAsked) {
   EXPECT_THAT(reader.bodies(), ElementsAre("x", "x"));
 }
 
-// MEMBERS-8, seed 459314403119. The listener's first call keeps Close waiting.
+// Seed 459314403119. The listener's first call keeps Close waiting.
 SIM_TEST(PushConsumer, RefusesADirectMessageWhileItClosesInsteadOfFailingIt) {
   FakeCluster cluster(sim);
   FakeBroker& broker = cluster.AddBroker("broker-a");

@@ -61,9 +61,8 @@ struct ConsumeContext {
 using ContextListener =
     std::function<ConsumeResult(const std::vector<MessageExt>& messages, ConsumeContext& context)>;
 
-// Where a group begins that has no offset yet. It concerns old queues alone: brokers let a new
-// group begin at the first message of a queue as long as nothing of it was deleted and it is
-// recent.
+// Where a group begins that has no offset yet. With kLastOffset, a PushConsumer also gets the
+// earlier messages of a queue that still has its first one and has had at most 100,000.
 enum class ConsumeFrom {
   kLastOffset,   // behind the newest message that is there when the queue is taken
   kFirstOffset,  // at the oldest
