@@ -193,6 +193,9 @@ class Steps {
       case 45:
       case 44:
         return LetTimePass();
+      case 43:
+        if (history_.OneIn("command: read-only", 2)) return SendBackWhileReadOnly(stage_);
+        return BeginNewGroup(stage_, [this] { RunFault(); });
       default:
         return stage_.judge.Run(DrawBurst(/*is_cut_off=*/false));
     }

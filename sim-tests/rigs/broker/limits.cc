@@ -34,6 +34,13 @@ void SendSome(Stage& stage, int count) {
   }
 }
 
+// CURSOR-8.
+void SendBackWhileReadOnly(Stage& stage) {
+  Set(stage, "brokerPermission=4", [](Reference&) {});
+  if (std::optional<Command> back = DrawSendBack(stage)) stage.judge.Run(*std::move(back));
+  Set(stage, "brokerPermission=6", [](Reference&) {});
+}
+
 // ACCESS-60.
 void ReachStoredByteLimit(Stage& stage) {
   const std::string& topic = stage.history.PickOf("command: topic", Stage::kPlainTopics);

@@ -114,6 +114,7 @@ struct Stage {
   std::set<std::string> rewound;
   // A timer that outlasts two hours keeps its log file, also after a recall or a drain.
   bool has_far_timer = false;
+  int new_group_count = 0;
   int password = 0;  // the last that the Normal user was given
 };
 
@@ -154,6 +155,8 @@ std::vector<wire::Recoverable> ListRecoverable(Stage& stage);
 // Recovers each entry that is not among `known`.
 void RecoverSavedRecords(Stage& stage, const std::vector<wire::Recoverable>& known);
 void MoveMessagesAway(Stage& stage);
+void BeginNewGroup(Stage& stage, const std::function<void()>& fault);
+void SendBackWhileReadOnly(Stage& stage);
 void ReachStoredByteLimit(Stage& stage);
 void ReachSendRateLimit(Stage& stage);
 void ReachPullRateLimit(Stage& stage);

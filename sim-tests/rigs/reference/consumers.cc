@@ -106,6 +106,18 @@ Reply Reference::Committed(const CursorName& name, std::optional<int64_t> hint) 
   return {.facts = fmt::to_string(*cursor.offset)};
 }
 
+// CURSOR-3.
+void Reference::Subscribe(const std::string& topic) {
+  for (int32_t id = 0; id < topics.at(topic).queue_count; ++id) {
+    starts.try_emplace({topic, id}, QueueOf({topic, id}).max());
+  }
+}
+
+// CURSOR-4.
+Reply Reference::StartIn(const QueueName& queue) const {
+  return {.facts = fmt::to_string(std::max(starts.at(queue), QueueOf(queue).min))};
+}
+
 void Reference::DeadLetter(const std::string& group, const Message& message, int retry_count) {
   waiting.push_back({{message.content, retry_count}, {"%DLQ%" + group, 0}, now});
 }

@@ -238,6 +238,7 @@ struct Reference {
   std::set<int> adopted;
   std::map<std::string, Group> groups;
   std::map<CursorName, Cursor> cursors;
+  std::map<QueueName, int64_t> starts;     // of one new consumer group, which has not pulled yet
   std::map<CursorName, int> incarnations;  // Each reset and each deletion begins a new one.
   std::map<CursorName, std::pair<std::string, Span>> locks;  // the client, and its end
   std::set<std::string> members;                             // of one consumer group
@@ -256,6 +257,8 @@ struct Reference {
              std::optional<int64_t> commit);
   Reply Commit(const CursorName& name, int64_t offset);
   Reply Committed(const CursorName& name, std::optional<int64_t> hint);
+  void Subscribe(const std::string& topic);
+  [[nodiscard]] Reply StartIn(const QueueName& queue) const;
   Reply SendBack(const std::string& group, const Message& message, int level);
   Reply Lock(const CursorName& name, const std::string& client);
   Reply Unlock(const CursorName& name, const std::string& client);
