@@ -254,11 +254,24 @@ SIM_TEST(StoreFormat, TheSecondKeepsOpenAndEndedTransactions) {
   EXPECT_THAT(VisibleBodies(client, broker, "X"), ElementsAre("early commit", "committed", "open"));
 }
 
-SIM_TEST(StoreFormat, TheSecondKeepsAGivenUpTransactionForAnOperatorToResume) {
+// BROKER-87.
+SIM_TEST(StoreFormat, AGivenUpTransactionOfTheSecondIsCheckedAgain) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   Install(kSingle, sim, broker);
   ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfKeptStores()));
+  EXPECT_THAT(CommitWhatIsChecked(ctx, client, broker, "Silent"), testing::Contains("given up"));
+  EXPECT_THAT(VisibleBodies(client, broker, "X"),
+              ElementsAre("early commit", "committed", "given up"));
+}
+
+SIM_TEST(StoreFormat, TheSecondKeepsAGivenUpTransactionForAnOperatorToResume) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  Install(kSingle, sim, broker);
+  KeyValues keys = KeysOfKeptStores();
+  keys.emplace_back("transactionCheckMax", "15");
+  ASSERT_TRUE(broker.StartAndWait(ctx, keys));
   EXPECT_THAT(CommitWhatIsChecked(ctx, client, broker, "Silent"), IsEmpty());
   const wire::RemotingCommand pulled =
       client.Ask(broker, PullRequestOf({.topic = "TRANS_CHECK_MAX_TIME_TOPIC"}));

@@ -8,9 +8,12 @@
 #include "remoting/client.h"
 #include "scenarios/replica_scenario.h"
 #include "wire/client_bodies.h"
+#include "wire/client_headers.h"
+#include "wire/header_codec.h"
 #include "wire/heartbeat_data.h"
 #include "wire/lite_headers.h"
 #include "wire/message_properties.h"
+#include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
 
 namespace rmq::simtest {
@@ -157,11 +160,13 @@ class UndecidedProducer final : public remoting::RequestHandler {
     check_numbers.emplace_back(
         *wire::PropertiesView(half.properties).Find(wire::kPropertyTransactionCheckTimes));
     check_times.push_back(ctx_.Now());
+    last_check = wire::DecodeHeader<wire::CheckTransactionStateRequestHeader>(request).value();
   }
   void ConnectionClosed(remoting::Connection&) override {}
 
   std::vector<std::string> check_numbers;
   std::vector<Tick> check_times;
+  wire::CheckTransactionStateRequestHeader last_check;
 
  private:
   Context& ctx_;
@@ -185,6 +190,39 @@ SIM_TEST(FrequentElections, ATransactionIsCheckedAtItsIntervalAndThenGivenUp) {
   EXPECT_LE(producer.check_times[0] - sent, seconds(33));
   EXPECT_THAT(producer.check_times[1] - producer.check_times[0],
               AllOf(Ge(seconds(29)), Le(seconds(45))));
+}
+
+// BROKER-87.
+SIM_TEST(FrequentElections, AGivenUpTransactionIsCheckedByEachMasterAndCommittedOnce) {
+  UnstableGroup s(ctx, sim, {.keys = {{"transactionCheckInterval", "2000"}}});
+  UndecidedProducer producer(ctx, sim);
+  const auto checks_within = [&](seconds time) {
+    producer.check_times.clear();
+    s.SecondsUntil(time, [&] {
+      producer.SendHeartbeat(s);
+      return false;
+    });
+    return producer.check_times.size();
+  };
+  const auto commit = [&] {
+    const wire::EndTransactionRequestHeader end{
+        .producer_group = "shop",
+        .tran_state_table_offset = producer.last_check.tran_state_table_offset,
+        .commit_log_offset = producer.last_check.commit_log_offset,
+        .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit)};
+    return s.AskMaster(wire::MakeRequest(RequestCode::kEndTransaction, end)).response_code();
+  };
+  s.SendHalfMessage();
+  checks_within(seconds(60));
+  ASSERT_TRUE(s.HasGivenUpTransaction());
+  s.KillMaster();
+
+  EXPECT_GE(checks_within(seconds(10)), 1U);
+  EXPECT_EQ(commit(), ResponseCode::kSuccess);
+  s.KillMaster();
+  EXPECT_EQ(checks_within(seconds(40)), 0U);
+  EXPECT_EQ(commit(), ResponseCode::kSuccess);
+  EXPECT_THAT(s.Read(s.master()), ElementsAre("undecided"));
 }
 
 // BROKER-84.

@@ -53,6 +53,7 @@ Setup DrawSetup(History& history) {
   Setup setup{.has_access_control = history.OneIn("knob: access control", 3),
               .has_message_groups = history.OneIn("knob: message groups", 2),
               .awaits_locks = history.OneIn("knob: await locks", 4),
+              .gives_transactions_up = !history.OneIn("knob: transactionCheckMax", 4),
               .log_file_size = history.Pick("knob: log files", {65'536, 16'384, 8192})};
   for (const std::string& name : Stage::kPlainTopics) {
     Topic& topic = setup.topics[name];
@@ -90,7 +91,6 @@ KeyValues DrawKeys(History& history, const Setup& setup) {
                     {"recallMessageEnable", "true"},
                     {"transactionTimeOut", fmt::to_string(kTransactionTimeout)},
                     {"transactionCheckInterval", fmt::to_string(kTransactionCheckInterval)},
-                    {"transactionCheckMax", "100000"},
                     {"cleanResourceInterval", "2000"},
                     {"deleteFileBatchMax", "1000"},
                     {"deleteCommitLogFilesInterval", "5"},
@@ -119,6 +119,7 @@ KeyValues DrawKeys(History& history, const Setup& setup) {
                     pick("knob: maxColdReads", {64, 1}),
                     pick("knob: serverSelectorThreads", {0, 2}),
                     pick("knob: serverSelectorAfter", {0, 10})};
+  if (!setup.gives_transactions_up) keys.emplace_back("transactionCheckMax", "100000");
   if (setup.has_access_control) {
     keys.emplace_back("authenticationEnabled", "true");
     keys.emplace_back("authorizationEnabled", "true");
@@ -271,11 +272,17 @@ class Steps {
     stage_.JoinProducers();
   }
 
-  void Resume(Ms outage_began, bool was_clean) {
+  // No broker has run for the first `downtime` of the outage.
+  void Resume(Ms outage_began, bool was_clean, Ms downtime = 0) {
     const Span outage{outage_began, history_.now()};
     const bool is_same = master_process_ == &deployment_.master().process();
     stage_.judge.Change([&](Reference& state) { state.Interrupt(outage, was_clean, is_same); });
     Reconnect();
+    if (is_same) return;
+    // BROKER-87: a new master begins with short waits.
+    for (Stage::Half& half : stage_.halves) {
+      half.backoff_from = std::max(half.backoff_from, outage_began + downtime);
+    }
   }
 
   // A fault strikes right after a burst, or at some moment of a burst or of a delivery.
@@ -330,6 +337,8 @@ class Steps {
     if (!takeover.has_value()) return;
     stage_.Settle(/*span=*/3 * kTimeToSave + kLongestBurst);
     stage_.Audit();
+    // RIG-5: a given-up copy among the lost records would be listed as one more message.
+    if (MayGiveUpTransaction(stage_, kTimeToSave + 2 * kTransactionCheckInterval)) return;
     history_.Sleep(milliseconds(kTimeToSave));
     const std::vector<wire::Recoverable> known = ListRecoverable(stage_);
     const Reference copied = stage_.reference();
@@ -373,7 +382,7 @@ class Steps {
         }
       }
     });
-    Resume(began, /*was_clean=*/true);
+    Resume(began, /*was_clean=*/true, milliseconds(kDowntime).count());
     history_.Sleep(milliseconds(kTimeToExpire));
     stage_.Audit();
     if (files_expire) ExpireLogFiles(stage_, began, expiring_end);

@@ -117,10 +117,15 @@ void ExpireLogFiles(Stage& stage, Ms caught_up_at, int64_t end) {
     }
   }
   stage.judge.Change([](Reference& state) { state.removals.clear(); });
+  CheckTransactionChecks(stage, /*was_connected=*/true);
   std::erase_if(stage.halves, [&](const Stage::Half& half) {
     return half.log_offset < start &&
            stage.reference().transactions.at(half.id).state != Transaction::State::kOpen;
   });
+  // BROKER-87: a transaction that was given up keeps only its copy in the log.
+  for (Stage::Half& half : stage.halves) {
+    half.has_expired |= half.log_offset < start && half.given_up.has_value();
+  }
   stage.Audit();
 }
 

@@ -7,6 +7,11 @@
 
 #include "access/signature.h"
 #include "base/assert.h"
+#include "base/parse_integer.h"
+#include "wire/client_headers.h"
+#include "wire/header_codec.h"
+#include "wire/message.h"
+#include "wire/message_properties.h"
 
 namespace rmq::simtest::rigs {
 namespace {
@@ -59,7 +64,14 @@ Judge::~Judge() {
 void Judge::HandleRequest(const std::shared_ptr<remoting::Connection>& /*connection*/,
                           wire::RemotingCommand request) {
   if (request.request_code() != wire::RequestCode::kCheckTransactionState) return;
-  checks_.push_back({std::string(request.ext_fields.Find("msgId").value_or("")), history_.now()});
+  const auto header = wire::DecodeHeader<wire::CheckTransactionStateRequestHeader>(request).value();
+  const wire::PropertiesView properties(wire::DecodeStoredMessage(request.body.view())->properties);
+  const auto number = properties.Find(wire::kPropertyTransactionCheckTimes).value_or("");
+  checks_.push_back({.message_id = header.msg_id,
+                     .time = history_.now(),
+                     .queue_offset = header.tran_state_table_offset,
+                     .log_offset = header.commit_log_offset,
+                     .number = ParseInteger(number).value_or(0)});
 }
 
 void Judge::Change(const std::function<void(Reference&)>& change) {

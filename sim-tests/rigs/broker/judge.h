@@ -52,6 +52,9 @@ class Judge final : private remoting::RequestHandler {
   struct Check {
     std::string message_id;
     Ms time = 0;
+    int64_t queue_offset = 0;  // Both offsets name the record that the outcome is for.
+    int64_t log_offset = 0;
+    int64_t number = 0;  // TRANSACTION_CHECK_TIMES
   };
 
   Judge(History& history, bool signs);

@@ -102,6 +102,31 @@ RemotingCommand RequestOf(const Send& send) {
   return request;
 }
 
+// BROKER-87: the wait after a check, for a transaction that was given up `age` before that check.
+Ms WaitAfter(Ms age) {
+  return kTransactionCheckInterval + std::clamp<Ms>(age, 0, 63 * kTransactionCheckInterval);
+}
+
+Ms LongestSilence(const Stage& stage, const Stage::Half& half) {
+  const Ms age = stage.setup.gives_transactions_up ? half.last_asked - half.backoff_from : 0;
+  return kTransactionTimeout + kTransactionCheckInterval + WaitAfter(age) + kLatency;
+}
+
+void NoteCheck(Stage& stage, Stage::Half& half, const Judge::Check& check, bool was_connected) {
+  if (stage.setup.gives_transactions_up && check.number > kChecksBeforeGivingUp) {
+    if (was_connected && half.first_given_up.has_value() &&
+        check.time <
+            half.last_asked + WaitAfter(half.last_asked - *half.first_given_up) - 2 * kLatency) {
+      stage.history.Violate("I10", fmt::format("the checks of {} do not slow down", half.id));
+    }
+    half.given_up = check;
+    half.first_given_up = half.first_given_up.value_or(check.time);
+  } else {
+    half.first_given_up.reset();
+  }
+  half.last_asked = std::max(half.last_asked, check.time);
+}
+
 // What the producer keeps of a successful response.
 void NoteStored(Stage& stage, const Send& send, const wire::SendMessageResponseHeader& stored) {
   const std::string& id = send.contents.front()->id;
@@ -109,8 +134,14 @@ void NoteStored(Stage& stage, const Send& send, const wire::SendMessageResponseH
   if (send.kind == Send::Kind::kHalf) {
     const auto place = wire::OffsetMessageId::Parse(stored.msg_id).value_or({});
     stage.unanswered_halves.erase(id);
+    const Ms now = stage.history.now();
     stage.halves.push_back(
-        {id, send.to.topic, stored.queue_offset, place.physical_offset.value, stage.history.now()});
+        {.id = id,
+         .topic = send.to.topic,
+         .queue_offset = stored.queue_offset,
+         .log_offset = place.physical_offset.value,
+         .last_asked = now,
+         .backoff_from = now + (kChecksBeforeGivingUp - 1) * kTransactionCheckInterval});
   } else if (send.kind == Send::Kind::kTimed) {
     stage.timers.push_back({id, send.to.topic, stored.recall_handle});
   }
@@ -210,13 +241,15 @@ std::optional<Command> DrawEndOfTransaction(Stage& stage) {
   const bool commits = stage.contents.at(half.id)->number > 0 &&
                        !(is_committed && stage.history.OneIn("command: late rollback", 2));
   const auto outcome = commits ? wire::TransactionType::kCommit : wire::TransactionType::kRollback;
+  const bool follows_check = stage.history.OneIn("command: after a check", 2);
+  const bool names_copy = half.given_up.has_value() && (follows_check || half.has_expired);
   const wire::EndTransactionRequestHeader header{
       .topic = half.topic,
       .producer_group = std::string(kProducerGroup),
-      .tran_state_table_offset = half.queue_offset,
-      .commit_log_offset = half.log_offset,
+      .tran_state_table_offset = names_copy ? half.given_up->queue_offset : half.queue_offset,
+      .commit_log_offset = names_copy ? half.given_up->log_offset : half.log_offset,
       .commit_or_rollback = static_cast<int32_t>(outcome),
-      .from_transaction_check = stage.history.OneIn("command: after a check", 2),
+      .from_transaction_check = follows_check,
       .msg_id = half.id,
       .transaction_id = half.id};
   return stage.From(
@@ -257,8 +290,8 @@ std::optional<Command> DrawRecall(Stage& stage) {
                     {{"Topic:" + timer.topic, Action::kPub}});
 }
 
-// BROKER-83: the broker asks about each open transaction, and about no other.
-void CheckTransactionChecks(Stage& stage) {
+// BROKER-83, BROKER-87: the broker asks about each open transaction, and about no other.
+void CheckTransactionChecks(Stage& stage, bool was_connected) {
   const std::vector<Reference>& states = stage.judge.candidates();
   for (const Judge::Check& check : stage.judge.TakeChecks()) {
     const auto is_due = [&](const Reference& state) {
@@ -272,19 +305,33 @@ void CheckTransactionChecks(Stage& stage) {
                                                "which has ended or is too young",
                                                check.message_id));
     }
+    stage.check_numbers[check.message_id] = check.number;
     const auto half = std::ranges::find(stage.halves, check.message_id, &Stage::Half::id);
-    if (half != stage.halves.end()) half->last_asked = std::max(half->last_asked, check.time);
+    if (half != stage.halves.end()) NoteCheck(stage, *half, check, was_connected);
   }
-  constexpr Ms kLongestSilence = kTransactionTimeout + 2 * kTransactionCheckInterval + kLatency;
+  if (!was_connected) return;
   for (const Stage::Half& half : stage.halves) {
     const auto is_open = [&](const Reference& state) {
       return state.transactions.at(half.id).state == Transaction::State::kOpen;
     };
-    if (stage.history.now() > half.last_asked + kLongestSilence && !stage.history.is_violated() &&
-        std::ranges::all_of(states, is_open)) {
+    if (stage.history.now() > half.last_asked + LongestSilence(stage, half) &&
+        !stage.history.is_violated() && std::ranges::all_of(states, is_open)) {
       stage.history.Violate("I10", fmt::format("no producer is asked about {}", half.id));
     }
   }
+}
+
+bool MayGiveUpTransaction(const Stage& stage, Ms span) {
+  const auto is_near = [&](const auto& last_check) {
+    const auto& [id, number] = last_check;
+    const auto is_checked = [&](const Reference& state) {
+      const auto found = state.transactions.find(id);
+      return found == state.transactions.end() || found->second.may_check.until == INT64_MAX;
+    };
+    const Ms left = (kChecksBeforeGivingUp - number) * kTransactionCheckInterval;
+    return left >= 0 && left <= span && std::ranges::any_of(stage.judge.candidates(), is_checked);
+  };
+  return stage.setup.gives_transactions_up && std::ranges::any_of(stage.check_numbers, is_near);
 }
 
 }  // namespace rmq::simtest::rigs

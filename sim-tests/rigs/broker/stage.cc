@@ -191,7 +191,7 @@ void Stage::Audit() {
   // The lite topics come after their parent, whose due messages enter them too.
   for (const QueueName& name : names | std::views::reverse) judge.Run(AuditOf(*this, name));
   for (const CursorName& name : cursors) judge.Run(QueryOffsetOf(name));
-  CheckTransactionChecks(*this);
+  CheckTransactionChecks(*this, /*was_connected=*/true);
   const Ms now = history.now();
   const auto is_open = [&](const Waiting& one) { return one.due.from <= now + kLongestBurst; };
   if (std::ranges::any_of(reference().waiting, is_open)) return;
@@ -209,7 +209,11 @@ void Stage::JoinProducers() {
              .invariant = "I20",
              .request = std::move(request),
              .predict = [](Reference&) { return Reply(); }});
-  for (Half& half : halves) half.last_asked = history.now();
+  CheckTransactionChecks(*this, /*was_connected=*/false);
+  for (Half& half : halves) {
+    half.last_asked = history.now();
+    half.first_given_up.reset();
+  }
 }
 
 }  // namespace rmq::simtest::rigs

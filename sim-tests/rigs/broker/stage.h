@@ -18,6 +18,7 @@ inline constexpr std::string_view kBrokerName = "broker-a";
 inline constexpr std::string_view kProducerGroup = "producers";
 inline constexpr Ms kTransactionTimeout = 500;
 inline constexpr Ms kTransactionCheckInterval = 1500;
+inline constexpr int kChecksBeforeGivingUp = 15;
 // Polls are held for this long. A response that comes sooner than kLongestBurst was woken.
 inline constexpr Ms kPollTime = 600;
 
@@ -27,6 +28,8 @@ struct Setup {
   bool has_message_groups = false;  // in all messages, or in none
   // False: while a lock may be ending, which can take a minute, the other commands go on.
   bool awaits_locks = false;
+  // True: transactionCheckMax is not set, so a transaction is given up after 15 checks.
+  bool gives_transactions_up = false;
   int64_t log_file_size = 0;
   std::map<std::string, Topic> topics;
   std::map<std::string, Group> groups;
@@ -57,6 +60,11 @@ struct Stage {
     int64_t queue_offset = 0;
     int64_t log_offset = 0;
     Ms last_asked = 0;  // or when the broker could begin to ask
+    // BROKER-87: the waits between its checks grow from this time on, or from a later one.
+    Ms backoff_from = 0;
+    std::optional<Judge::Check> given_up;  // the last check that has named a given-up copy
+    std::optional<Ms> first_given_up;      // the first such check since the producer has connected
+    bool has_expired = false;              // The log no longer has the half message.
   };
   struct Timer {
     std::string id;
@@ -101,7 +109,8 @@ struct Stage {
   std::map<std::string, ContentPtr> contents;  // by id
   std::vector<Send> repeatable_sends;
   std::vector<Half> halves;
-  std::set<std::string> unanswered_halves;  // ids
+  std::set<std::string> unanswered_halves;       // ids
+  std::map<std::string, int64_t> check_numbers;  // of the last check of a transaction, by id
   std::vector<Timer> timers;
   std::vector<Handle> handles;
   std::vector<Delivery> acked;
@@ -162,7 +171,10 @@ void ReachSendRateLimit(Stage& stage);
 void ReachPullRateLimit(Stage& stage);
 void ReachPullSizeLimit(Stage& stage);
 void ConsumeAll(Stage& stage);
-void CheckTransactionChecks(Stage& stage);
+// `was_connected`: the producer has had one connection to one master since the last call.
+void CheckTransactionChecks(Stage& stage, bool was_connected);
+// Whether the broker may give a transaction up within the next `span`.
+bool MayGiveUpTransaction(const Stage& stage, Ms span);
 void SendSome(Stage& stage, int count);
 // Returns a position in the log. Nothing that is known to need a file lies before it.
 int64_t CatchUpAllConsumers(Stage& stage);

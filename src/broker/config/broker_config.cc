@@ -435,8 +435,10 @@ void AddTransactionKeys(ConfigSchema& schema, BrokerConfig& c) {
              {.min = 1, .max = kLongestMs, .important = true});
   schema.Add("transactionCheckMax", c.transaction_check_max, kLive,
              "After this many checks without an outcome, the transaction's message moves to "
-             "TRANS_CHECK_MAX_TIME_TOPIC and is not delivered.",
-             {.min = 0, .important = true});
+             "TRANS_CHECK_MAX_TIME_TOPIC, where it is not checked again and expires. With -1 it "
+             "moves there after 15 checks, but is kept and checked at growing intervals until "
+             "the transaction ends.",
+             {.min = -1});
   schema.Add("transactionOpBatchInterval", c.transaction_op_batch_interval_ms, kLive,
              {"How long the broker collects finished transactions before it records them together "
               "in one internal message (an op message).",

@@ -106,7 +106,7 @@ struct BrokerConfig {
   bool reject_transaction_message = false;
   int64_t transaction_timeout_ms = 6'000;
   int64_t transaction_check_interval_ms = 30'000;
-  int32_t transaction_check_max = 15;
+  int32_t transaction_check_max = -1;  // -1: it is not set (BROKER-87)
   int32_t transaction_op_batch_interval_ms = 3'000;
   int32_t transaction_op_msg_max_size = 4096;
 

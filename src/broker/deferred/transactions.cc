@@ -46,10 +46,15 @@ std::vector<int64_t> NumbersOf(std::string_view text) {
   return numbers;
 }
 
+// END_TRANSACTION names a half message, or the given-up copy that a check has named (BROKER-87).
+bool IsHalfOrGivenUp(const wire::StoredMessage& record) {
+  return record.topic == wire::kTransHalfTopic || record.topic == wire::kTransCheckMaxTimeTopic;
+}
+
 // Why a half message is not the one that END_TRANSACTION speaks of, in Java's words; or empty.
 std::string_view WhyAnother(const wire::StoredMessage& half,
                             const wire::EndTransactionRequestHeader& header) {
-  if (half.topic != wire::kTransHalfTopic) return "Find prepared transaction message failed";
+  if (!IsHalfOrGivenUp(half)) return "Find prepared transaction message failed";
   const wire::PropertiesView properties(half.properties);
   if (properties.Find(wire::kPropertyProducerGroup).value_or("") != header.producer_group) {
     return "The producer group wrong";
@@ -78,10 +83,9 @@ milliseconds ImmunityOf(const wire::StoredMessage& half, const BrokerConfig& con
   return seconds(std::min(own.front(), kLongestSeconds));
 }
 
-// How long all checks of a transaction take.
-milliseconds TimeOfAllChecks(const BrokerConfig& config) {
+// How long `count` checks of a transaction take.
+milliseconds TimeOfChecks(int64_t count, const BrokerConfig& config) {
   constexpr int64_t kLongestMs = int64_t{1} << 40;
-  const int64_t count = std::max<int64_t>(config.transaction_check_max, 0);
   return milliseconds(count * std::min(config.transaction_check_interval_ms,
                                        kLongestMs / std::max<int64_t>(count, 1)));
 }
@@ -164,6 +168,7 @@ Result<void> Transactions::Load(Context& ctx) {
   UnmarkedHalves halves{.next = std::max(min, done).value, .end = next_half_};
   RMQ_TRY(LoadMarks(ctx, halves));
   RMQ_TRY(LoadHalves(ctx, halves));
+  LoadGivenUp(ctx);
   RMQ_LOG(self_.runtime.log(), kInfo, "broker", "{} open transactions", open_.size());
   return {};
 }
@@ -215,6 +220,8 @@ void Transactions::Start(runtime::Gate& gate) {
   runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "check transactions", [this](Context& ctx) { CheckPeriodically(ctx); });
   executor.Spawn(gate, "mark transactions", [this](Context& ctx) { WriteMarksPeriodically(ctx); });
+  executor.Spawn(gate, "check given-up transactions",
+                 [this](Context& ctx) { CheckGivenUpPeriodically(ctx); });
 }
 
 void Transactions::Arrived(const store::MessageArrival& arrival) {
@@ -268,7 +275,7 @@ Answer Transactions::End(Context& ctx, Request& request) {
       ReportCommitWithoutMessage(stats_.dropped, header);
     }
   }
-  if (half.topic == wire::kTransHalfTopic) {
+  if (IsHalfOrGivenUp(half)) {
     if (auto refusal = guard_.CheckTopic(request, RealTopicOf(half))) return refusal;
   }
   if (!why.empty()) return request.Refuse(ResponseCode::kSystemError, std::string(why));
@@ -276,17 +283,20 @@ Answer Transactions::End(Context& ctx, Request& request) {
   return answer.has_value() ? answer : RefuseFor(request, answer.error());
 }
 
-// Ends the transaction of the half message `record`. If that was given up, this goes on with the
-// half message that stands for it now.
+// Ends the transaction of `record`, which is a half message or a given-up copy. If the transaction
+// was given up, this goes on with the half message that stands for it now.
 Answer Transactions::EndAs(Context& ctx, const Request& request, Bytes record,
                            TransactionType outcome) {
   const bool commits = outcome == TransactionType::kCommit;
   for (;;) {
     RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record.view()));
     const int64_t offset = half.queue_offset.value;
-    while (open_.contains(offset) && open_.at(offset).ending) RMQ_TRY(settled_.Wait(ctx));
-    if (commits && open_.contains(offset)) RMQ_TRY(EndedEarlier(ctx, half));
-    if (open_.contains(offset)) {
+    const auto is_open = [&] {
+      return half.topic == wire::kTransHalfTopic && open_.contains(offset);
+    };
+    while (is_open() && open_.at(offset).ending) RMQ_TRY(settled_.Wait(ctx));
+    if (commits && is_open()) RMQ_TRY(EndedEarlier(ctx, half));
+    if (is_open()) {
       if (commits) return Commit(ctx, request, half);
       RMQ_REACHED("broker: a transaction is rolled back");
       Ended(offset, RealTopicOf(half), half.store_time, /*committed=*/false);
@@ -497,6 +507,7 @@ void Transactions::ResumeGracePeriods() {
 
 void Transactions::ListGracePeriods(GracePeriods::List& list) const {
   const Tick now = self_.runtime.clock().Now();
+  const milliseconds all_checks = TimeOfChecks(ChecksBeforeGivingUp(), self_.config);
   for (const auto& [offset, half] : OldestOf(open_)) {
     if (half.asked > 0) {
       const nanoseconds left = half.absent_group.empty() ? half.due - now : nanoseconds(0);
@@ -504,7 +515,7 @@ void Transactions::ListGracePeriods(GracePeriods::List& list) const {
     }
     if (!half.is_too_old) continue;
     const std::string name = GraceNameOfAge(half.at);
-    list.Add(name, {.left = grace_periods_.Left(name, TimeOfAllChecks(self_.config))});
+    list.Add(name, {.left = grace_periods_.Left(name, all_checks)});
   }
 }
 
@@ -569,19 +580,24 @@ Result<void> Transactions::Check(Context& ctx, int64_t offset) {
     return {};
   }
   // BROKER-84: age counts only when producers have had as long to come as all checks would take.
-  const milliseconds all_checks = TimeOfAllChecks(config);
+  const milliseconds all_checks = TimeOfChecks(ChecksBeforeGivingUp(), config);
   waiting.is_too_old = age >= hours(std::max<int64_t>(config.file_reserved_time_hours, 1)) &&
                        age - immunity >= all_checks;
   if (waiting.is_too_old &&
       grace_periods_.Left(GraceNameOfAge(waiting.at), all_checks).count() <= 0) {
     return GiveUp(ctx, half);
   }
-  if (waiting.asked >= config.transaction_check_max) return GiveUp(ctx, half);
+  if (waiting.asked >= ChecksBeforeGivingUp()) return GiveUp(ctx, half);
+  waiting.absent_group = AbsentGroupOf(half);
+  if (AskProducer(half, waiting.asked + 1, waiting.turn++)) ++waiting.asked;
+  return {};
+}
+
+// Returns the producer group of `half` if no member of it is connected, and otherwise "".
+std::string Transactions::AbsentGroupOf(const wire::StoredMessage& half) const {
   const std::string_view group =
       wire::PropertiesView(half.properties).Find(wire::kPropertyProducerGroup).value_or("");
-  if (!clients_.producers().contains(group)) waiting.absent_group = group;
-  if (AskProducer(half, waiting.asked + 1)) ++waiting.asked;
-  return {};
+  return std::string(clients_.producers().contains(group) ? "" : group);
 }
 
 // BROKER-85. An operator's question does not count towards transactionCheckMax.
@@ -590,7 +606,7 @@ Answer Transactions::CheckNow(const Request& request, const wire::StoredMessage&
   if (open == open_.end() || open->second.ending) {
     return request.Refuse(ResponseCode::kSystemError, "its transaction has ended");
   }
-  if (AskProducer(half, open->second.asked + 1)) return request.Ok();
+  if (AskProducer(half, open->second.asked + 1, open->second.turn++)) return request.Ok();
   return request.Refuse(
       ResponseCode::kSystemError,
       "no member of its producer group is connected and allowed to send to its topic");
@@ -609,8 +625,9 @@ Answer Transactions::Inspect(Request& request) const {
   return response;
 }
 
-// False: no producer of the group is there that may send to its topic. REQUIRES: it is open.
-bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) {
+// `half` may be a given-up copy, and `turn` chooses among the producers. False: no producer of the
+// group is there that may send to its topic.
+bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number, int64_t turn) {
   wire::Properties properties = wire::Properties::Parse(half.properties);
   properties.Set(wire::kPropertyTransactionCheckTimes, fmt::to_string(number));
   const auto group = properties.Find(wire::kPropertyProducerGroup).value_or("");
@@ -624,8 +641,7 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
     if (guard_.MayBeAskedAbout(member.identity, message->topic)) entitled.push_back(&member);
   }
   if (entitled.empty()) return false;
-  const ClientChannel& chosen =
-      *entitled[static_cast<size_t>(offset + open_.at(offset).turn++) % entitled.size()];
+  const ClientChannel& chosen = *entitled[static_cast<size_t>(offset + turn) % entitled.size()];
   const std::string id(properties.Find(wire::kPropertyUniqKey).value_or(""));
   wire::RemotingCommand question = wire::MakeRequest(
       wire::RequestCode::kCheckTransactionState,
@@ -746,7 +762,7 @@ void Transactions::Finish(Context& ctx) {
 }
 
 CommitLogOffset Transactions::OldestNeeded() const {
-  return open_.empty() ? CommitLogOffset{INT64_MAX} : open_.first()->second.at;
+  return open_.empty() ? given_up_pin_ : std::min(given_up_pin_, open_.first()->second.at);
 }
 
 }  // namespace rmq::broker

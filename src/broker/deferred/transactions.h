@@ -5,7 +5,7 @@
 // drops it, and a mark in RMQ_SYS_TRANS_OP_HALF_TOPIC says that it is done with. Producers that say
 // nothing are asked. The offsets of the group CID_RMQ_SYS_TRANS in both topics say what the next
 // start need not look at any more: all of that is as in Apache's stores. Rules: BROKER-80 to
-// BROKER-86.
+// BROKER-88.
 //
 //   send ─► half topic ─► END_TRANSACTION or a check's answer ─► its own queue, if committed
 //                                                           └─► mark in the op topic
@@ -19,12 +19,14 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/rows.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/deferred/background_service.h"
 #include "broker/deferred/earlier_copies.h"
+#include "broker/deferred/given_up_schedule.h"
 #include "broker/guard/guard.h"
 #include "broker/intake/message_intake.h"
 #include "broker/stats/stats.h"
@@ -143,9 +145,12 @@ class Transactions final : public BackgroundService {
   [[nodiscard]] bool IsDue(const Half& half, Tick now) const;
   Result<void> Check(Context& ctx, int64_t offset);
   Answer CheckNow(const Request& request, const wire::StoredMessage& half);
-  bool AskProducer(const wire::StoredMessage& half, int32_t number);
+  bool AskProducer(const wire::StoredMessage& half, int32_t number, int64_t turn);
+  [[nodiscard]] std::string AbsentGroupOf(const wire::StoredMessage& half) const;
 
   // In transactions_given_up.cc.
+  [[nodiscard]] bool checks_given_up() const { return self_.config.transaction_check_max < 0; }
+  [[nodiscard]] int32_t ChecksBeforeGivingUp() const;
   Result<store::MessageToStore> GivenUpMessage(const wire::StoredMessage& half) const;
   Result<void> GiveUp(Context& ctx, const wire::StoredMessage& half);
   Result<bool> HasCommittedCopy(Context& ctx, const wire::StoredMessage& record);
@@ -153,6 +158,13 @@ class Transactions final : public BackgroundService {
   // newest record is a given-up copy, the transaction is opened again.
   Result<Sequel> Continue(Context& ctx, const Bytes& record);
   Result<Bytes> Reopen(Context& ctx, const wire::StoredMessage& given_up);
+  [[nodiscard]] std::optional<QueueOffset> DismissedUntil() const;
+  [[nodiscard]] std::pair<int64_t, int64_t> GivenUpToCheck() const;
+  void LoadGivenUp(Context& ctx);
+  void CheckGivenUpPeriodically(Context& ctx);
+  Result<GivenUpSchedule::Finding> CheckGivenUp(Context& ctx, GivenUpSchedule::Turn turn);
+  void PinGivenUp(Context& ctx);
+  void PassEndedGivenUp(Context& ctx, int64_t begin);
 
   void WriteMarksPeriodically(Context& ctx);
   Result<void> WriteMark(Context& ctx);
@@ -177,9 +189,11 @@ class Transactions final : public BackgroundService {
   std::deque<Mark> marks_;                      // that the next start would have to read
   int64_t next_half_ = 0;                       // offset of the next half message
   std::optional<Progress> progress_;
+  GivenUpSchedule given_up_;
+  CommitLogOffset given_up_pin_{INT64_MAX};  // No copy that is still checked lies before it.
   runtime::Condition many_unmarked_;
   runtime::Condition settled_;  // a half is no longer `ending`, or `reopening_` is over
-  runtime::Mutex continuing_;   // one call of Continue at a time
+  runtime::Mutex continuing_;   // one call of Continue or CheckGivenUp at a time
   bool reopening_ = false;      // a new half message is on its way into the log
 };
 

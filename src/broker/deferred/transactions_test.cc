@@ -1,7 +1,8 @@
-// Transactions: BROKER-80 to BROKER-86.
+// Transactions: BROKER-80 to BROKER-88.
 
 #include "broker/deferred/transactions.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -11,6 +12,7 @@
 #include "wire/message.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
+#include "wire/offset_headers.h"
 
 namespace rmq::broker {
 namespace {
@@ -522,6 +524,234 @@ SIM_TEST(Transactions, TakeACommitThatComesWhileTheyAreGivenUp) {
   client.Ask(broker, RawRequest(RequestCode::kGetMaxOffset, {{"topic", "T"}, {"queueId", "0"}}));
   EXPECT_EQ(End(client, broker, prepared, TransactionType::kCommit), ResponseCode::kSuccess);
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("late"));
+}
+
+// A broker whose producer responds to no check, as if its database were down. With the default of
+// transactionCheckMax, a transaction is given up after 16 s.
+struct UndecidedChecker {
+  UndecidedChecker(Context& context, sim::Simulation& sim, KeyValues keys = {})
+      : ctx(context), broker(sim), client(ctx, sim) {
+    keys.insert(keys.end(), {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "0"}});
+    EXPECT_TRUE(broker.StartAndWait(ctx, std::move(keys)));
+  }
+  size_t Checks(seconds time) { return ChecksWithin(ctx, client, broker, time); }
+  // The record that the last check has named.
+  Prepared LastChecked() {
+    const auto header =
+        wire::DecodeHeader<wire::CheckTransactionStateRequestHeader>(client.asked().back()).value();
+    return {header.tran_state_table_offset, header.commit_log_offset, header.msg_id};
+  }
+  ResponseCode EndLastChecked(TransactionType outcome) {
+    return End(client, broker, LastChecked(), outcome);
+  }
+  void KillAndStart() {
+    broker.Kill();
+    EXPECT_TRUE(broker.StartAndWait(ctx));
+    client.Disconnect(broker);
+  }
+  // Fills some log files, and returns where the log begins once they may have expired.
+  int64_t LogStartAfterExpiry() {
+    for (int i = 0; i < 50; ++i) {
+      Send(client, broker, {.topic = "other", .body = std::string(50'000, 'x')});
+    }
+    EXPECT_TRUE(broker.StopAndWait(ctx));
+    ctx.SleepFor(hours(100)).value();
+    EXPECT_TRUE(broker.StartAndWait(ctx));
+    Checks(seconds(100));
+    client.Ask(broker, wire::MakeRequest(RequestCode::kDeleteExpiredCommitLog));
+    Checks(seconds(30));
+    return std::stoll(RuntimeInfo(client, broker).at("commitLogMinOffset"));
+  }
+  ResponseCode DismissUpTo(int64_t offset) {
+    return client.CodeOf(
+        broker, wire::MakeRequest(RequestCode::kInvokeBrokerToResetOffset,
+                                  wire::ResetOffsetRequestHeader{.group = "CID_RMQ_SYS_TRANS",
+                                                                 .topic = kGivenUpTopic,
+                                                                 .queue_id = 0,
+                                                                 .offset = offset}));
+  }
+
+  static constexpr const char* kGivenUpTopic = "TRANS_CHECK_MAX_TIME_TOPIC";
+  Context& ctx;
+  TestBroker broker;
+  TestClient client;
+};
+
+// BROKER-87.
+SIM_TEST(GivenUpTransactions, AreCheckedAtGrowingIntervalsUntilTheyAreCommitted) {
+  UndecidedChecker s(ctx, sim);
+  Prepare(s.client, s.broker, "order");
+  EXPECT_EQ(s.Checks(seconds(25)), 15U + 4);  // 0, 1, 3 and 7 s after it was given up
+  EXPECT_THAT(VisibleBodies(s.client, s.broker, s.kGivenUpTopic), ElementsAre("order"));
+  EXPECT_EQ(RuntimeInfo(s.client, s.broker)["transactionsOpen"], "0");
+  EXPECT_EQ(s.Checks(seconds(70)), 3U);   // after 15, 31 and 63 s
+  EXPECT_EQ(s.Checks(seconds(320)), 5U);  // every 64 s
+  const auto asked = wire::DecodeStoredMessage(s.client.asked().back().body.view()).value();
+  EXPECT_EQ(asked.topic, "T");
+  EXPECT_EQ(wire::PropertiesView(asked.properties).Find("TRANSACTION_CHECK_TIMES"), "27");
+
+  EXPECT_EQ(s.EndLastChecked(TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_EQ(s.EndLastChecked(TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_EQ(s.Checks(seconds(200)), 0U);
+  EXPECT_THAT(VisibleBodies(s.client, s.broker), ElementsAre("order"));
+  EXPECT_EQ(Dropped(s.client, s.broker), (DropCounts{{"transaction_given_up", 1}}));
+}
+
+// BROKER-87.
+SIM_TEST_SEEDS(GivenUpTransactions, AreCheckedAfterAKillUnlessTheyHaveEnded, /*seeds=*/6) {
+  const bool indexes = sim.runtime().random().Draw("test: index", 0, 2) == 0;
+  UndecidedChecker s(ctx, sim, {{"messageIndexEnable", indexes ? "true" : "false"}});
+  Prepare(s.client, s.broker, "undecided");
+  const Prepared committed = Prepare(s.client, s.broker, "committed");
+  const Prepared rolled_back = Prepare(s.client, s.broker, "rolled back");
+  s.Checks(seconds(20));
+  End(s.client, s.broker, committed, TransactionType::kCommit);
+  End(s.client, s.broker, rolled_back, TransactionType::kRollback);
+  s.Checks(seconds(5));
+  s.KillAndStart();
+
+  ASSERT_EQ(s.Checks(seconds(10)), 3U);  // 1, 3 and 7 s after the start
+  EXPECT_EQ(s.LastChecked().key, "undecided");
+  s.EndLastChecked(TransactionType::kCommit);
+  s.KillAndStart();
+  s.EndLastChecked(TransactionType::kCommit);
+  EXPECT_EQ(s.Checks(seconds(10)), 0U);
+  EXPECT_THAT(VisibleBodies(s.client, s.broker), ElementsAre("committed", "undecided"));
+}
+
+// BROKER-87.
+SIM_TEST(GivenUpTransactions, AreCheckedAsSoonAsAProducerIsBack) {
+  UndecidedChecker s(ctx, sim);
+  Prepare(s.client, s.broker, "order");
+  s.Checks(seconds(20));
+  s.client.Disconnect(s.broker);
+  ctx.SleepFor(seconds(140)).value();
+  EXPECT_EQ(s.Checks(seconds(3)), 1U);
+}
+
+// BROKER-87, RETAIN-12.
+SIM_TEST(GivenUpTransactions, OutliveTheRetentionUntilTheyEnd) {
+  UndecidedChecker s(ctx, sim);
+  Prepare(s.client, s.broker, "order");
+  s.Checks(seconds(20));
+  EXPECT_EQ(s.LogStartAfterExpiry(), 0);
+  EXPECT_EQ(s.EndLastChecked(TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_THAT(VisibleBodies(s.client, s.broker), ElementsAre("order"));
+  EXPECT_GT(s.LogStartAfterExpiry(), 0);
+}
+
+// BROKER-87, SPACE-4.
+SIM_TEST(GivenUpTransactions, EndOnADiskThatRefusesSends) {
+  UndecidedChecker s(ctx, sim);
+  Prepare(s.client, s.broker, "order");
+  s.broker.disk().SetUsedPercent(95);
+  s.Checks(seconds(100));
+  ASSERT_EQ(s.client.CodeOf(s.broker, SendRequest({})), ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(s.EndLastChecked(TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_THAT(VisibleBodies(s.client, s.broker), ElementsAre("order"));
+}
+
+// BROKER-84: the key has Apache's meaning, even with Apache's default.
+SIM_TEST(GivenUpTransactions, AreNotCheckedAndExpireIfTransactionCheckMaxIsSet) {
+  UndecidedChecker s(ctx, sim, {{"transactionCheckMax", "15"}});
+  Prepare(s.client, s.broker, "order");
+  EXPECT_EQ(s.Checks(seconds(200)), 15U);
+  EXPECT_GT(s.LogStartAfterExpiry(), 0);
+  EXPECT_EQ(s.client.asked(RequestCode::kCheckTransactionState), 15U);
+}
+
+// BROKER-88.
+SIM_TEST(GivenUpTransactions, AreDismissedByAResetOfTheOffset) {
+  UndecidedChecker s(ctx, sim);
+  Prepare(s.client, s.broker, "first");
+  Prepare(s.client, s.broker, "second");
+  s.Checks(seconds(100));
+  ASSERT_EQ(s.DismissUpTo(1), ResponseCode::kSuccess);
+  EXPECT_EQ(s.Checks(seconds(64)), 1U);
+  EXPECT_EQ(s.LastChecked().key, "second");
+  ASSERT_EQ(s.DismissUpTo(2), ResponseCode::kSuccess);
+  s.KillAndStart();
+  EXPECT_EQ(s.Checks(seconds(100)), 0U);
+  ASSERT_EQ(s.DismissUpTo(0), ResponseCode::kSuccess);
+  EXPECT_EQ(s.Checks(seconds(10)), 8U);
+  ASSERT_EQ(s.DismissUpTo(2), ResponseCode::kSuccess);
+  EXPECT_GT(s.LogStartAfterExpiry(), 0);
+}
+
+// BROKER-88: the copy of a transaction that has ended does not count as unread.
+SIM_TEST(GivenUpTransactions, LeaveNoLagWhenTheyEndAfterADismissal) {
+  UndecidedChecker s(ctx, sim);
+  Prepare(s.client, s.broker, "dismissed");
+  const Prepared ended = Prepare(s.client, s.broker, "ended");
+  s.Checks(seconds(20));
+  ASSERT_EQ(s.DismissUpTo(1), ResponseCode::kSuccess);
+  End(s.client, s.broker, ended, TransactionType::kRollback);
+  EXPECT_GT(s.LogStartAfterExpiry(), 0);
+  EXPECT_THAT(Dropped(s.client, s.broker), IsEmpty());
+}
+
+// BROKER-87, STEP-2.
+SIM_TEST(GivenUpTransactions, AreAllCheckedInStepsAndAtABoundedRate) {
+  constexpr int kCount = 1500;
+  UndecidedChecker s(ctx, sim, {{"transactionCheckMax", "0"}, {"maxHashSlotNum", "5000"}});
+  for (int i = 0; i < kCount; ++i) Prepare(s.client, s.broker, fmt::to_string(i));
+  ctx.SleepFor(seconds(10)).value();
+  ASSERT_EQ(RuntimeInfo(s.client, s.broker)["transactionsOpen"], "0");
+  s.broker.process().set_step_bound(
+      {.most_work = 200, .rows_of_a_step = 64, .exceeded = [](std::string_view step, int64_t work) {
+         EXPECT_NE(step, "check given-up transactions") << work;
+       }});
+  ASSERT_EQ(s.client.CodeOf(s.broker, ConfigRequest("transactionCheckMax=-1")),
+            ResponseCode::kSuccess);
+
+  EXPECT_LE(s.Checks(seconds(3)), 3U * 256);
+  s.Checks(seconds(5));
+  std::set<std::string> keys;
+  for (const auto& check : s.client.asked()) keys.emplace(*check.ext_fields.Find("msgId"));
+  EXPECT_THAT(keys, SizeIs(kCount));
+}
+
+// Checks all that is due at `now`, and returns the offsets. Those in `ended` are not pending.
+std::vector<int64_t> RunPasses(GivenUpSchedule& schedule, Tick now, size_t most,
+                               const std::set<int64_t>& ended = {}) {
+  std::vector<int64_t> offsets;
+  while (offsets.size() < most) {
+    const auto turn = schedule.Next(now);
+    if (!turn.has_value()) break;
+    offsets.push_back(turn->offset);
+    schedule.Record({.is_pending = !ended.contains(turn->offset)}, now, seconds(30));
+  }
+  return offsets;
+}
+
+// BROKER-87.
+TEST(GivenUpSchedule, ChecksANewTransactionBesideAMillionOldOnes) {
+  GivenUpSchedule schedule;
+  schedule.Cover(0, 1'000'000, Tick{});
+  schedule.Cover(0, 1'000'001, Tick{});
+  EXPECT_THAT(RunPasses(schedule, Tick{}, 3), testing::UnorderedElementsAre(0, 1, 1'000'000));
+}
+
+TEST(GivenUpSchedule, TrimsEndedTransactionsOffARange) {
+  GivenUpSchedule schedule;
+  schedule.Cover(0, 5, Tick{});
+  EXPECT_THAT(RunPasses(schedule, Tick{}, 9, {0, 2, 4}), ElementsAre(0, 1, 2, 3, 4));
+  EXPECT_EQ(schedule.first(), 1);
+  EXPECT_THAT(RunPasses(schedule, Tick{} + seconds(30), 9, {1, 2, 3}), ElementsAre(1, 2, 3));
+  EXPECT_EQ(schedule.first(), 5);
+}
+
+// Each second brings a new range, so ranges are merged in the middle of their passes.
+TEST(GivenUpSchedule, LosesNoTransactionWhenItMergesRanges) {
+  GivenUpSchedule schedule;
+  for (int64_t i = 1; i <= 1000; ++i) {
+    schedule.Cover(0, 3 * i, Tick{} + seconds(i));
+    RunPasses(schedule, Tick{} + seconds(i), 5);
+  }
+  RunPasses(schedule, Tick{} + hours(1), 9999);
+  const std::vector<int64_t> offsets = RunPasses(schedule, Tick{} + hours(2), 9999);
+  EXPECT_THAT(offsets, SizeIs(3000));
+  EXPECT_THAT(std::set(offsets.begin(), offsets.end()), SizeIs(3000));
 }
 
 // BROKER-106: the question has one property more than the half message.
