@@ -111,10 +111,12 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   const bool expires = DrawRetention(draws) && !is_strict;
   ClusterOptions servers = DrawServers(draws, twin);
   const bool has_mistakes = is_strict && DrawMistakes(draws, servers);
-  // A transaction that is given up expires like any message, and no recovery brings it back.
-  servers.broker_keys.emplace_back(
-      "transactionCheckMax",
-      fmt::to_string(expires || has_mistakes ? 1000 : Pick(draws, "knob: checks", {15, 2, 3})));
+  // With transactionCheckMax set, a transaction that is given up expires like any message.
+  // No recovery brings one back.
+  const int64_t checks = has_mistakes ? 1000
+                         : expires    ? -1
+                                      : Pick(draws, "knob: checks", {-1, 2, 3});
+  if (checks >= 0) servers.broker_keys.emplace_back("transactionCheckMax", fmt::to_string(checks));
   // SWARM-20.
   const uint64_t age =
       twin == Twin::kNone && !has_mistakes ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
