@@ -455,7 +455,7 @@ SIM_TEST(Reset, MovesAMemberThatRunsBackToATime) {
   EXPECT_THAT(
       desk.Call("PUT", "groups/billing/offsets",
                 R"({"queues": [{"topic": "orders", "broker": "broker-a", "queue": 0, "to": "9"}]})")
-          ["results.0.note"],
+          ["error.cause"],
       HasSubstr("from 0 to 3"));
 }
 
@@ -478,6 +478,57 @@ SIM_TEST(Reset, OfAGroupThatPopsBeginsAtItsFirstMessageWithoutAnAck) {
   EXPECT_EQ(preview["lagBefore"], "1");
   const std::string strict = RowsOfPreview(preview, R"(, "strict": true)");
   EXPECT_EQ(desk.Call("PUT", "groups/billing/offsets", strict)["ok"], "true");
+}
+
+// CONSOLE-12.
+SIM_TEST(Reset, IsOneChangeAtEachReplicaGroupAndIsUndoneWhole) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "groups", R"({"name": "billing"})");
+  for (const int broker : {0, 1}) {
+    for (const int queue : {0, 1}) SendNumbered(s, 2 + queue, Scenario::Queue(queue, broker));
+  }
+  const auto committed = [&] { return desk.Get("groups/billing").Each("queueList", "committed"); };
+  const Answer preview =
+      desk.Call("POST", "groups/billing/reset", R"({"topic": "orders", "to": "latest"})");
+  s.SleepFor(seconds(1));
+  SendNumbered(s, 1, Scenario::Queue(), 77);
+
+  desk.Call("PUT", "groups/billing/offsets", RowsOfPreview(preview));
+
+  EXPECT_THAT(committed(), ElementsAre("2", "3", "2", "3"));
+  const Answer changes = desk.Get("recoverable");
+  ASSERT_THAT(changes.Each("items", "broker"),
+              testing::UnorderedElementsAre("broker-a", "broker-b"));
+  for (const std::string item : {"items.0.", "items.1."}) {
+    desk.Call("POST", "recoverable/" + changes[item + "broker"] + "/" + changes[item + "id"]);
+  }
+  EXPECT_THAT(committed(), ElementsAre("0", "0", "0", "0"));
+}
+
+// CONSOLE-12.
+SIM_TEST(Reset, ChangesNothingIfOneOfItsQueuesIsWrong) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "groups", R"({"name": "billing"})");
+  SendNumbered(s, 4);
+  const auto cause_with = [&](std::string_view broker, int queue, int to) {
+    const std::string body = fmt::format(
+        R"({{"queues": [{{"topic": "orders", "broker": "broker-a", "queue": 0, "to": "4"}},
+                        {{"topic": "orders", "broker": "{}", "queue": {}, "to": "{}"}}]}})",
+        broker, queue, to);
+    return desk.Call("PUT", "groups/billing/offsets", body)["error.cause"];
+  };
+
+  EXPECT_THAT(cause_with("broker-b", 0, 9), HasSubstr("from 0 to 0"));
+  EXPECT_THAT(cause_with("broker-a", 2, 0), HasSubstr("is no read queue"));
+  EXPECT_THAT(cause_with("broker-a", 0, 1), HasSubstr("is named twice"));
+  s.cluster().KillBroker(1);
+  desk.Watch(seconds(5));
+  EXPECT_THAT(cause_with("broker-b", 0, 0), HasSubstr("broker-b"));
+  EXPECT_THAT(desk.Get("recoverable").Each("items"), IsEmpty());
 }
 
 // CONSOLE-18.

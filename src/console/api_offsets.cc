@@ -2,28 +2,23 @@
 
 #include "client/admin/admin.h"
 #include "console/handlers.h"
+#include "console/reset_plan.h"
 
 namespace rmq::console {
 namespace {
 
 constexpr size_t kMostMoves = 4096;
 
-struct Move {
-  MessageQueue queue;
-  std::optional<int64_t> from;
-  int64_t to = 0;
-};
-
 Json MoveRow(const MessageQueue& queue) {
   return Json::Object(
       {{"topic", queue.topic}, {"broker", queue.broker_name}, {"queue", queue.queue_id}});
 }
 
-Result<std::vector<Move>> ReadMoves(Input& input) {
-  std::vector<Move> moves;
+Result<std::vector<QueueReset>> ReadMoves(Input& input) {
+  std::vector<QueueReset> moves;
   for (const wire::JsonValue& item : input.Items("queues", kMostMoves)) {
     Input row(item);
-    Move& move = moves.emplace_back();
+    QueueReset& move = moves.emplace_back();
     move.queue.topic = row.RequiredText("topic");
     move.queue.broker_name = row.RequiredText("broker");
     row.RequiredText("queue");
@@ -61,7 +56,12 @@ Reply PostResetPreview(Call& call) {
     if (found == nullptr)
       return Refuse(404, fmt::format("there is no topic {}", topic), "Check the name.");
     for (const TopicState::Part& part : found->parts) {
-      if (missing.Answers(*part.broker)) parts.emplace_back(part, topic);
+      if (!missing.Answers(*part.broker)) continue;
+      if (HasGroupAt(*group, *part.broker)) {
+        parts.emplace_back(part, topic);
+      } else {
+        missing.Add(part.broker->name, part.broker->address, "it lacks this consumer group");
+      }
     }
   }
   const auto previews = client::AskEach(call.ctx, parts, [&](Context& ctx, const auto& part) {
@@ -95,17 +95,18 @@ Reply PostResetPreview(Call& call) {
 
 // CONSOLE-12.
 Reply PutOffsets(Call& call) {
-  RMQ_TRY(const std::vector<Move> moves, ReadMoves(call.input));
+  RMQ_TRY(const std::vector<QueueReset> moves, ReadMoves(call.input));
   const bool strict = call.input.Bool("strict").value_or(false);
   RMQ_TRY(call.input.Check());
   const std::string& name = call.names[0];
-  RMQ_TRY(call.Group(name));
-  std::vector<const BrokerState*> brokers;
-  for (const Move& move : moves) {
-    RMQ_TRY(const BrokerState* broker, call.Source(move.queue.broker_name));
-    if (std::ranges::find(brokers, broker) == brokers.end()) brokers.push_back(broker);
+  call.Renew();
+  RMQ_TRY(const GroupState* group, call.Group(name));
+  RMQ_TRY(const std::vector<TopicReset> plan, PlanReset(call, *group, moves));
+  std::vector<const BrokerState*> masters;
+  for (const TopicReset& reset : plan) {
+    if (!std::ranges::contains(masters, reset.master)) masters.push_back(reset.master);
   }
-  const auto present = client::AskEach(call.ctx, moves, [&](Context& ctx, const Move& move) {
+  const auto present = client::AskEach(call.ctx, moves, [&](Context& ctx, const QueueReset& move) {
     const std::string& address = call.state->FindSource(move.queue.broker_name)->address;
     return client::FetchConsumerOffset(ctx, *call.client, address, name, move.queue);
   });
@@ -123,20 +124,9 @@ Reply PutOffsets(Call& call) {
   }
   call.change.subject = name;
   call.change.before = Json::Object({{"queues", before}});
-  return call.Results(
-      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
-        int done = 0;
-        for (const Move& move : moves) {
-          if (move.queue.broker_name != broker.name) continue;
-          const auto reset = client::ResetQueueOffset(ctx, *call.client, broker.address, name,
-                                                      move.queue, QueueOffset{move.to});
-          if (!reset.has_value()) {
-            return Fail(WithContext(reset.error(), fmt::format("{} of its queues are set", done)));
-          }
-          ++done;
-        }
-        return {};
-      }));
+  return call.Results(call.OnMasters(masters, [&](Context& ctx, const BrokerState& master) {
+    return ApplyReset(ctx, *call.client, name, plan, master);
+  }));
 }
 
 }  // namespace rmq::console

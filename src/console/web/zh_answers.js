@@ -445,4 +445,8 @@ export default {
   "{0} must name a key": "{0} 必须指定配置项",
   "{0} needs its real value": "{0} 需要真实的值",
   "{0} needs a queue": "{0} 需要同时指定队列",
+  "it lacks this consumer group": "它没有该消费组",
+  "{0} is no read queue": "{0} 不是读队列",
+  "{0} is named twice": "{0} 出现了两次",
+  "offset {0} is outside {1}, which goes from {2} to {3}": "位点 {0} 超出 {1} 的范围 {2} 到 {3}",
 };
