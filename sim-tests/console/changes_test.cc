@@ -548,5 +548,36 @@ SIM_TEST(Audit, HasWhoBeforeAndAfterAndSurvivesARestart) {
             "local24");
 }
 
+// CONSOLE-110.
+SIM_TEST(Recover, AnOrderFromAnOutdatedPageIsAConflict) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  SendNumbered(s, 3);
+  desk.Call("DELETE", "topics/orders");
+  const std::string path = "recoverable/broker-a/" + desk.Get("recoverable")["items.0.id"];
+  desk.Call("POST", path);
+  desk.Watch(seconds(10));
+
+  EXPECT_EQ(desk.Call("POST", path).status(), 409);
+  EXPECT_EQ(desk.Call("DELETE", path).status(), 409);
+  EXPECT_THAT(desk.Get("recoverable").Each("items", "state"), ElementsAre("RECOVERED"));
+}
+
+// CONSOLE-110.
+SIM_TEST(Recover, TheListHasPagesAndAFilter) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  for (const std::string topic : {"first", "second", "third"}) {
+    desk.Call("POST", "topics", fmt::format(R"({{"name": "{}"}})", topic));
+    desk.Call("DELETE", "topics/" + topic);
+  }
+
+  EXPECT_THAT(desk.Get("recoverable?offset=1&limit=1").Each("items", "topic"),
+              ElementsAre("second"));
+  EXPECT_THAT(desk.Get("recoverable?q=ir").Each("items", "topic"), ElementsAre("third", "first"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -1,4 +1,7 @@
 // What can be recovered, and the orders to recover or discard it (CONSOLE-110).
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include "client/admin/admin_recovery.h"
 #include "client/answer_error.h"
 #include "console/handlers.h"
@@ -29,12 +32,34 @@ Json RecoverableToJson(const std::string& broker_name, const wire::Recoverable& 
                        {"notes", notes}});
 }
 
+// The entry that the path names, if it can still be recovered. A broker would also discard one that
+// has been recovered, and takes a repeated order as a success.
+Checked<wire::Recoverable> FetchAvailable(Call& call, const BrokerState& master) {
+  if (!master.up() || !master.master()) {
+    return Refuse(504, fmt::format("{}: it has no master that responds", master.name),
+                  "Try again in some seconds.");
+  }
+  RMQ_TRY(const auto list, client::ListRecoverable(call.ctx, *call.client, master.address));
+  const auto item = std::ranges::find(list.items, call.names[1], &wire::Recoverable::id);
+  if (item == list.items.end()) {
+    return Refuse(404, fmt::format("{} has nothing with the id {}", master.name, call.names[1]),
+                  "It may have been deleted, or have expired.");
+  }
+  if (item->state == wire::kRecoveryAvailable) return *item;
+  return Refuse(409,
+                item->state == wire::kRecoveryDiscarded ? "it has been given up already"
+                : item->state == wire::kRecoveryRunning ? "its recovery has begun already"
+                                                        : "it has been recovered already",
+                "Nothing is changed.");
+}
+
 // Gives `order` to the master of the replica group that the path names.
 template <typename Order>
 Reply OrderAtMaster(Call& call, Order order) {
   RMQ_TRY(call.input.Check());
   call.Renew();
   RMQ_TRY(const BrokerState* broker, call.Source(call.names[0]));
+  RMQ_TRY(FetchAvailable(call, *broker));
   call.change.subject = broker->name + " " + call.names[1];
   return call.Results(
       call.OnMasters({broker}, [&](Context& ctx, const BrokerState& master) -> Result<void> {
@@ -43,10 +68,15 @@ Reply OrderAtMaster(Call& call, Order order) {
       }));
 }
 
+// The text in which the filter of the list searches.
+std::string NamesIn(const std::string& broker_name, const wire::Recoverable& item) {
+  return fmt::format("{} {} {} {} {} {}", broker_name, item.id, item.topic, item.group, item.member,
+                     fmt::join(item.message_counts | std::views::keys, " "));
+}
+
 }  // namespace
 
 Reply GetRecoverable(Call& call) {
-  RMQ_TRY(call.input.Check());
   Missing missing;
   std::vector<const BrokerState*> asked;
   for (const BrokerState* broker : call.state->Sources()) {
@@ -71,9 +101,12 @@ Reply GetRecoverable(Call& call) {
   }
   std::ranges::stable_sort(found, std::greater(),
                            [](const auto& entry) { return entry.second->time_ms; });
-  Json items = Json::Array();
-  for (const auto& [broker, item] : found) items.Push(RecoverableToJson(broker->name, *item));
-  return Json::Object({{"missing", missing.ToJson()}, {"items", items}});
+  const Listing listing{
+      .count = found.size(),
+      .searched = [&](size_t i) { return NamesIn(found[i].first->name, *found[i].second); },
+      .row = [&](size_t i) { return RecoverableToJson(found[i].first->name, *found[i].second); },
+      .sorts = {{"at", [&](size_t i) { return Listing::Key(found[i].second->time_ms); }}}};
+  return listing.Page(call, missing);
 }
 
 Reply PostRecoverable(Call& call) {

@@ -449,4 +449,9 @@ export default {
   "{0} is no read queue": "{0} 不是读队列",
   "{0} is named twice": "{0} 出现了两次",
   "offset {0} is outside {1}, which goes from {2} to {3}": "位点 {0} 超出 {1} 的范围 {2} 到 {3}",
+  "{0} has nothing with the id {1}": "{0} 没有 ID 为 {1} 的条目",
+  "it has been given up already": "它已被放弃",
+  "its recovery has begun already": "它的恢复已开始",
+  "it has been recovered already": "它已被恢复",
+  "Nothing is changed.": "未做任何更改。",
 };

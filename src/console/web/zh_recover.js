@@ -17,7 +17,6 @@ export default {
   "The consumer group gets back the offsets that it had before this change.":
     "消费组将回到此次变更之前的位点。",
   "The recovery has started.": "恢复已开始。",
-  "There is nothing to recover.": "没有可恢复的内容。",
   "Type the id to confirm": "输入 ID 以确认",
   What: "内容",
   "{0} delivers the messages again, with their original ids.":

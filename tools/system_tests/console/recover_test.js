@@ -46,5 +46,5 @@ journey("a purge is given up only with its id, and only by an admin", async (ope
   await submit(page, "放弃", { "输入 ID 以确认": id });
   await row(page, /^已清空的主题 Drafts/, "已放弃").waitFor();
   const again = await server.api("recoverable/broker-a/none", "POST", {});
-  assert.equal(again.ok, false);
+  assert.equal(again.error.code, "not_found");
 });

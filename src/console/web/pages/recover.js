@@ -1,14 +1,11 @@
 // Messages that are on disk but in no queue, and changes of offsets that can be undone (CONSOLE-110).
-import { get } from "../api.js";
 import { adminAction, field, form } from "../components/form.js";
 import { missing, notice } from "../components/notices.js";
-import { badge, brokerLink, heading, spaced } from "../components/parts.js";
-import { figure, table } from "../components/table.js";
+import { badge, brokerLink, filterBox, heading, spaced } from "../components/parts.js";
+import { figure, list } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, time } from "../format.js";
 import { t } from "../words.js";
-
-const MOST_ROWS = 500;
 
 const isOffsets = ({ kind }) => kind === "CHANGED_OFFSETS";
 const pathOf = ({ broker, id }) => ["recoverable", broker, id];
@@ -96,21 +93,14 @@ const COLUMNS = [
 ];
 
 export async function recover() {
-  const answer = await get(["recoverable"]);
-  const { items } = answer;
+  const [answer, view] = await list("recoverable", t`Recover`, COLUMNS);
   return [
-    heading(t`Recover`),
+    heading(t`Recover`, "", filterBox(t`Filter`)),
     h(
       "p.dim",
       t`Messages stay here until fileReservedTime has passed, or less long if a disk fills up. Each replica group has its own row.`,
     ),
     missing(answer),
-    h(
-      ".card",
-      table(t`Recover`, items.slice(0, MOST_ROWS), COLUMNS, {
-        empty: t`There is nothing to recover.`,
-      }),
-    ),
-    items.length > MOST_ROWS && h("p.dim", t`And ${count(items.length - MOST_ROWS)} more.`),
+    view,
   ];
 }
