@@ -502,6 +502,7 @@ SIM_TEST(Reset, IsOneChangeAtEachReplicaGroupAndIsUndoneWhole) {
   ASSERT_THAT(changes.Each("items", "broker"),
               testing::UnorderedElementsAre("broker-a", "broker-b"));
   for (const std::string item : {"items.0.", "items.1."}) {
+    EXPECT_EQ(changes[item + "queues"], "2");
     desk.Call("POST", "recoverable/" + changes[item + "broker"] + "/" + changes[item + "id"]);
   }
   EXPECT_THAT(committed(), ElementsAre("0", "0", "0", "0"));

@@ -9,11 +9,6 @@ namespace {
 
 constexpr size_t kMostMoves = 4096;
 
-Json MoveRow(const MessageQueue& queue) {
-  return Json::Object(
-      {{"topic", queue.topic}, {"broker", queue.broker_name}, {"queue", queue.queue_id}});
-}
-
 Result<std::vector<QueueReset>> ReadMoves(Input& input) {
   std::vector<QueueReset> moves;
   for (const wire::JsonValue& item : input.Items("queues", kMostMoves)) {
@@ -81,9 +76,8 @@ Reply PostResetPreview(Call& call) {
       if (move.queue.queue_id >= part.row->read_queues) continue;  // A broker refuses its reset.
       before += std::max<int64_t>(move.max - move.from - move.acked_count, 0);
       after += std::max<int64_t>(move.max - move.to, 0);
-      queues.Push(MoveRow(move.queue)
+      queues.Push(OffsetRow(move.queue, move.to.value)
                       .Set("from", Json::Offset(move.from.value))
-                      .Set("to", Json::Offset(move.to.value))
                       .Set("change", move.to - move.from));
     }
   }
@@ -115,7 +109,7 @@ Reply PutOffsets(Call& call) {
     if (strict && !present[i].has_value()) return Fail(present[i].error());
     if (!present[i].has_value()) continue;
     const int64_t offset = present[i]->value_or(QueueOffset{}).value;
-    before.Push(MoveRow(moves[i].queue).Set("to", Json::Offset(offset)));
+    before.Push(OffsetRow(moves[i].queue, offset));
     if (!strict || moves[i].from.value_or(offset) == offset) continue;
     return Refuse(409,
                   fmt::format("the consumer group has moved from {} to {} in {}", *moves[i].from,

@@ -5,9 +5,36 @@
 #include "client/admin/admin_recovery.h"
 #include "client/answer_error.h"
 #include "console/handlers.h"
+#include "console/reset_plan.h"
 
 namespace rmq::console {
 namespace {
+
+size_t QueueCountOf(const wire::Recoverable& item) {
+  size_t count = 0;
+  for (const auto& [key, queues] : item.offsets) count += queues.size();
+  return count;
+}
+
+// What the undo of a change of offsets would do now.
+std::vector<QueueReset> MovesOfUndo(Call& call, const BrokerState& master,
+                                    const wire::Recoverable& item) {
+  constexpr size_t kMostUndoneQueues = 4096;
+  std::vector<QueueReset> moves;
+  for (const auto& [key, queues] : item.offsets) {
+    const std::string topic = key.substr(0, key.find('@'));
+    for (const auto& [id, offset] : queues | std::views::take(kMostUndoneQueues - moves.size())) {
+      moves.push_back({.queue = {topic, master.name, id}, .to = offset});
+    }
+  }
+  const auto present = client::AskEach(call.ctx, moves, [&](Context& ctx, const QueueReset& move) {
+    return client::FetchConsumerOffset(ctx, *call.client, master.address, item.group, move.queue);
+  });
+  for (size_t i = 0; i < moves.size(); ++i) {
+    if (present[i].has_value()) moves[i].from = present[i]->value_or(QueueOffset{}).value;
+  }
+  return moves;
+}
 
 Json RecoverableToJson(const std::string& broker_name, const wire::Recoverable& item) {
   Json topics = Json::Array();
@@ -27,6 +54,7 @@ Json RecoverableToJson(const std::string& broker_name, const wire::Recoverable& 
                        {"acknowledged", item.was_acknowledged},
                        {"messages", client::MessageCountOf(item)},
                        {"topics", topics},
+                       {"queues", QueueCountOf(item)},
                        {"delivered", item.delivered_count},
                        {"problem", Json::TextOrNull(item.problem)},
                        {"notes", notes}});
@@ -107,6 +135,18 @@ Reply GetRecoverable(Call& call) {
       .row = [&](size_t i) { return RecoverableToJson(found[i].first->name, *found[i].second); },
       .sorts = {{"at", [&](size_t i) { return Listing::Key(found[i].second->time_ms); }}}};
   return listing.Page(call, missing);
+}
+
+Reply GetUndoPreview(Call& call) {
+  RMQ_TRY(const BrokerState* master, call.Source(call.names[0]));
+  RMQ_TRY(const wire::Recoverable item, FetchAvailable(call, *master));
+  Json queues = Json::Array();
+  if (item.kind != wire::kChangedOffsetsKind) return Json::Object({{"queues", queues}});
+  for (const QueueReset& move : MovesOfUndo(call, *master, item)) {
+    Json row = OffsetRow(move.queue, move.to);
+    queues.Push(move.from.has_value() ? row.Set("from", Json::Offset(*move.from)) : row);
+  }
+  return Json::Object({{"queues", queues}});
 }
 
 Reply PostRecoverable(Call& call) {

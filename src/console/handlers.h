@@ -32,6 +32,7 @@ Reply DeleteBroker(Call& call);
 
 // api_recovery.cc
 Reply GetRecoverable(Call& call);
+Reply GetUndoPreview(Call& call);
 Reply PostRecoverable(Call& call);
 Reply DeleteRecoverable(Call& call);
 

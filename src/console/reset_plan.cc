@@ -109,6 +109,13 @@ std::optional<WallTime> FindTimeOfReset(Call& call, const TopicReset& reset,
 
 }  // namespace
 
+Json OffsetRow(const MessageQueue& queue, int64_t to) {
+  return Json::Object({{"topic", queue.topic},
+                       {"broker", queue.broker_name},
+                       {"queue", queue.queue_id},
+                       {"to", Json::Offset(to)}});
+}
+
 bool HasGroupAt(const GroupState& group, const BrokerState& broker) {
   return std::ranges::contains(group.parts, &broker, &GroupState::Part::broker);
 }

@@ -25,6 +25,9 @@ struct TopicReset {
   std::optional<WallTime> time;
 };
 
+// The API's row that sets a queue to an offset.
+Json OffsetRow(const MessageQueue& queue, int64_t to);
+
 // Whether the broker has the consumer group. Otherwise it refuses to reset its offsets.
 bool HasGroupAt(const GroupState& group, const BrokerState& broker);
 

@@ -98,6 +98,8 @@ const std::vector<Route>& Routes() {
        "{site: text, acceptLoss?: {*: text}}", "Results", kAdmin, "site.takeover"},
       {"GET", "recoverable", GetRecoverable, "What can be recovered or undone", "Paging",
        "{...Page, items: [Recoverable]}", kAdminView},
+      {"GET", "recoverable/{broker}/{id}/undo", GetUndoPreview, "The offsets that an undo would set", "",
+       "{queues: [Move]}", kAdminView},
       {"POST", "recoverable/{broker}/{id}", PostRecoverable, "Start a recovery, or undo a change of offsets",
        "{allowLate?: bool, includeConsumed?: bool}", "Results", kAdmin, "recovery.start"},
       {"DELETE", "recoverable/{broker}/{id}", DeleteRecoverable, "Give up what could be recovered", "",

@@ -69,7 +69,8 @@ Drain = {draining: bool, mayGo: bool, left: [{kind: text, count: int, group: tex
   moved: {waiting: int, deadLetters: int, discarded: int}}
 Recoverable = {broker: text, id: text, kind: 'DELETED_TOPIC' | 'PURGED_TOPIC' | 'SAVED_RECORDS' | 'CHANGED_OFFSETS',
   state: 'AVAILABLE' | 'RUNNING' | 'RECOVERED' | 'DISCARDED', at: time, topic: text?, group: text?, member: text?,
-  acknowledged: bool, messages: int, topics: [{name: text, messages: int}], delivered: int, problem: text?, notes: [text]}
+  acknowledged: bool, messages: int, topics: [{name: text, messages: int}], queues: int, delivered: int,
+  problem: text?, notes: [text]}
 Sites = {name: text, cluster: text, home: text?, generation: int, findings: [Finding],
   members: [{address: text, site: text?, role: 'voter' | 'learner', state: 'leads' | 'follows' | 'waits' | 'down' | 'stale'}],
   lags: [{site: text, lagSeconds: number?}]}

@@ -14,11 +14,15 @@ export default {
   "Purged topic {0}": "已清空的主题 {0}",
   "Records saved at {0}": "保存在 {0} 的记录",
   Recovered: "已恢复",
-  "The consumer group gets back the offsets that it had before this change.":
-    "消费组将回到此次变更之前的位点。",
   "The recovery has started.": "恢复已开始。",
   "Type the id to confirm": "输入 ID 以确认",
   What: "内容",
   "{0} delivers the messages again, with their original ids.":
     "{0} 将以原消息 ID 重新投递这些消息。",
+  "Queues: {0}": "队列数：{0}",
+  Undone: "已撤销",
+  "These queues get back the offsets that they had before {0}. Other queues stay as they are.":
+    "这些队列将恢复到 {0} 之前的位点，其他队列不变。",
+  "Restored queues: {0}. The newest row takes this undo back.":
+    "已恢复 {0} 个队列。最新的一行可取消此次撤销。",
 };

@@ -14,8 +14,25 @@ journey("a reset of offsets is undone", async (open) => {
   await follow(page, "Recover");
   await press(row(page, /^Offsets of consumer group billing/), "Undo");
   await submit(page, "Undo");
-  await row(page, /^Offsets of consumer group billing/, "Recovered").waitFor();
+  await row(page, /^Offsets of consumer group billing/, "Undone").waitFor();
   assert.equal(await client.committed("billing", "Orders", 0), "10");
+});
+
+journey("an undo shows the queues that it moves, and restores them all", async (open) => {
+  const page = await open(server, "groups/billing");
+  await press(page, "Reset offsets");
+  await submit(page, "Reset offsets", { "Move to": "latest" });
+  await follow(page, "Recover");
+  await press(page.locator("tbody tr").first(), "Undo");
+  await sees(dialog(page), "180 messages are consumed again, 0 are skipped.");
+  await submit(page, "Undo");
+  for (const queue of [0, 1])
+    assert.equal(await client.committed("billing", "Orders", queue), "10");
+
+  // The undo is a change of its own.
+  await page.locator("tbody tr").nth(1).getByText("Undone").waitFor();
+  await press(page.locator("tbody tr").first(), "Undo");
+  await sees(dialog(page), "0 messages are consumed again, 180 are skipped.");
 });
 
 journey("a deleted topic comes back with its messages and offsets", async (open) => {

@@ -1,11 +1,13 @@
 // Messages that are on disk but in no queue, and changes of offsets that can be undone (CONSOLE-110).
+import { call, url } from "../api.js";
 import { adminAction, field, form } from "../components/form.js";
-import { missing, notice } from "../components/notices.js";
+import { failure, missing, notice } from "../components/notices.js";
 import { badge, brokerLink, filterBox, heading, spaced } from "../components/parts.js";
-import { figure, list } from "../components/table.js";
+import { figure, list, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, time } from "../format.js";
 import { t } from "../words.js";
+import { effect, QUEUE_COLUMNS } from "./reset.js";
 
 const isOffsets = ({ kind }) => kind === "CHANGED_OFFSETS";
 const pathOf = ({ broker, id }) => ["recoverable", broker, id];
@@ -20,8 +22,10 @@ const subject = ({ kind, topic, group, member }) =>
 
 function details(row) {
   const counts = row.topics.map(({ name, messages }) => `${name}: ${count(messages)}`).join(", ");
-  const topics = row.topic ? isOffsets(row) && row.topic : counts;
-  return [topics, ...row.notes].filter(Boolean).map((line) => h("small", line));
+  const scope = isOffsets(row)
+    ? [row.topic, t`Queues: ${count(row.queues)}`]
+    : [!row.topic && counts];
+  return [...scope, ...row.notes].filter(Boolean).map((line) => h("small", line));
 }
 
 const state = (row) =>
@@ -30,17 +34,35 @@ const state = (row) =>
       ? badge(t`Acknowledged, not recovered`, "bad")
       : badge(t`Can be recovered`),
     RUNNING: badge(t`Delivered ${count(row.delivered)} of ${count(row.messages)}`, "info"),
-    RECOVERED: badge(t`Recovered`, "good"),
+    RECOVERED: badge(isOffsets(row) ? t`Undone` : t`Recovered`, "good"),
     DISCARDED: badge(t`Given up`),
   })[row.state] ?? row.state;
 
-const undo = (row) =>
+async function undo(row) {
+  const { queues, error } = await call("GET", url([...pathOf(row), "undo"])).catch((error) => ({
+    error,
+  }));
   form({
     title: `${t`Undo`}: ${subject(row)}`,
     submit: t`Undo`,
-    view: () => h("p", t`The consumer group gets back the offsets that it had before this change.`),
-    request: () => ["POST", pathOf(row), {}],
+    danger: true,
+    look: "wide",
+    view: () => [
+      h(
+        "p",
+        t`These queues get back the offsets that they had before ${time(row.at)}. Other queues stay as they are.`,
+      ),
+      error
+        ? failure(error)
+        : [
+            effect(queues),
+            h(".card", table(t`Changes`, queues, [...QUEUE_COLUMNS, figure(t`After`, "to")])),
+          ],
+    ],
+    request: () => !error && ["POST", pathOf(row), {}],
+    done: () => t`Restored queues: ${count(row.queues)}. The newest row takes this undo back.`,
   });
+}
 
 function startRecovery(row) {
   const values = { allowLate: false, includeConsumed: false };

@@ -37,7 +37,8 @@ async function previewOf(group, { to, time, other, topic }) {
   };
 }
 
-function effect(queues) {
+// Says how many messages the moves of these queues repeat and skip.
+export function effect(queues) {
   const sum = (sign) =>
     count(
       queues
@@ -53,11 +54,15 @@ function effect(queues) {
   );
 }
 
-const COLUMNS = [
+export const QUEUE_COLUMNS = [
   plain(t`Topic`, "topic"),
   plain(t`Broker`, "broker"),
   figure(t`Queue`, "queue"),
   figure(t`Before`, "from"),
+];
+
+const COLUMNS = [
+  ...QUEUE_COLUMNS,
   [
     t`After`,
     (row) =>
