@@ -109,7 +109,7 @@ SIM_TEST(MqadminBrokers, KnowsSlaves) {
   EXPECT_THAT(run("haStatus -c sim").out, HasSubstr("#SlaveNum\t1\n#InSyncSlaveNum\t1\n"));
   EXPECT_THAT(run("haStatus -b " + slave).out, HasSubstr("#CommitLogMaxOffset\t"));
   EXPECT_THAT(run("getBrokerConfig -c sim").out, HasSubstr("=====Slave: " + slave));
-  const std::string change = "updateBrokerConfig -c sim -k brokerPermission -v 6";
+  const std::string change = "updateBrokerConfig -c sim -k maxMessageSize -v 4096";
   EXPECT_THAT(run(change).out, Not(HasSubstr(slave)));
   EXPECT_THAT(run(change + " -a true").out, HasSubstr(slave));
   pair.group().Kill(0);

@@ -1,6 +1,6 @@
-// The keys of a broker that decide about durability, deletion and limits. A slave that becomes the
-// master acts on its own values, so the members of a replica group share them. Tools know the keys
-// from here, because Apache's brokers can't tell them. Rules:
+// The keys of a broker that decide about durability, deletion, permission and limits. A slave that
+// becomes the master acts on its own values, so the members of a replica group share them. Tools
+// know the keys from here, because Apache's brokers can't tell them. Rules:
 // spec/ha/shared-settings.md.
 #pragma once
 
@@ -10,7 +10,7 @@
 namespace rmq::wire {
 
 inline constexpr auto kSharedBrokerKeys = std::to_array<std::string_view>(
-    {"cleanFileForciblyEnable", "deleteWhen", "diskMaxUsedSpaceRatio",
+    {"brokerPermission", "cleanFileForciblyEnable", "deleteWhen", "diskMaxUsedSpaceRatio",
      "diskSpaceCleanForciblyRatio", "enableAutoInSyncReplicas", "fileReservedTime", "flushDiskType",
      "inSyncReplicas", "minInSyncReplicas", "minLiteTTl", "pullRateLimits", "sendByteRateLimits",
      "sendRateLimits", "storedByteLimits"});
