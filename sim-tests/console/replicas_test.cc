@@ -1,4 +1,5 @@
 // What the Console shows of a master with slaves and of a DLedger group.
+#include "client/admin/admin.h"
 #include "console/desk.h"
 #include "ha/replica_state.h"
 #include "scenarios/replica_scenario.h"
@@ -187,6 +188,47 @@ SIM_TEST(ReplicaView, ThePreviewOfAPromotionSaysThatTheMasterIsDeposed) {
                             s.group().broker_at(1).address));
 
   EXPECT_THAT(preview.Each("warnings", "text"), ElementsAre(HasSubstr("deposes")));
+}
+
+// CONSOLE-117.
+SIM_TEST(ReplicaView, AMemberThatWasDownGetsThePermissionOfItsReplicaGroup) {
+  ReplicaScenario s(ctx, sim, {});
+  const int leader = s.Begin();
+  const int away = (leader + 1) % 3;
+  Desk desk(ctx, s.name_servers());
+  const std::string path = "brokers/" + s.group().broker_at((leader + 2) % 3).address + "/writable";
+  desk.Call("PUT", path, R"({"writable": false})");
+  EXPECT_THAT(desk.Get("brokers").Each("items", "writable"), testing::Each("false"));
+
+  s.group().Kill(away);
+  desk.Watch(seconds(5));
+  EXPECT_EQ(desk.Call("PUT", path, R"({"writable": true})")["ok"], "true");
+  s.group().Start(away);
+  desk.Watch(seconds(20));
+
+  EXPECT_THAT(desk.Get("brokers").Each("items", "writable"), ElementsAre("true", "true", "true"));
+}
+
+// CONSOLE-117.
+SIM_TEST(ReplicaView, ASharedSettingAtAFollowerIsSetForItsReplicaGroup) {
+  ReplicaScenario s(ctx, sim, {});
+  const int leader = s.Begin();
+  const std::string follower = s.group().broker_at((leader + 1) % 3).address;
+  Desk desk(ctx, s.name_servers());
+
+  const Answer changed = desk.Call(
+      "PATCH", "config/brokers",
+      fmt::format(R"({{"set": {{"sendRateLimits": "Topic:orders=5", "maxMessageSize": "4096"}},
+                       "servers": ["{}"]}})",
+                  follower));
+
+  EXPECT_THAT(changed.Each("results", "note"), testing::Each(testing::Not(HasSubstr("only"))));
+  for (int member = 0; member < 3; ++member) {
+    const std::string address = s.group().broker_at(member).address;
+    auto settings = client::FetchBrokerConfig(ctx, s.client(), address).value();
+    EXPECT_EQ(settings["sendRateLimits"], "Topic:orders=5");
+    EXPECT_EQ(settings["maxMessageSize"] == "4096", address == follower);
+  }
 }
 
 }  // namespace

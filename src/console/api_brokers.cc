@@ -7,6 +7,7 @@
 #include "console/drop_counter.h"
 #include "console/handlers.h"
 #include "console/poller.h"
+#include "console/server_settings.h"
 #include "console/status_keys.h"
 #include "wire/mq_version.h"
 #include "wire/name_rules.h"
@@ -373,34 +374,22 @@ Reply GetWaiting(Call& call) {
                        {"transactions", transactions}});
 }
 
-// Its replicas get the permission, too: one of them may be the master soon.
+// CONSOLE-117.
 Reply PutWritable(Call& call) {
-  RMQ_TRY(const BrokerState* named, call.Broker(call.names[0]));
   const auto writable = call.input.Bool("writable");
   if (!writable.has_value()) call.input.Refuse("writable", "is missing");
   RMQ_TRY(call.input.Check());
-  std::vector<const BrokerState*> brokers;
-  for (const BrokerState& broker : call.state->brokers) {
-    if (broker.name == named->name) brokers.push_back(&broker);
-  }
-  call.change = {
-      .subject = named->name,
-      .before = Json::Object({{"writable", (named->permission & wire::kPermWrite) != 0}}),
-      .after = Json::Object({{"writable", *writable}})};
-  const auto notes = client::AskEach(
-      call.ctx, brokers, [&](Context& ctx, const BrokerState* broker) -> Result<std::string> {
-        RMQ_TRY(auto config, client::FetchBrokerConfig(ctx, *call.client, broker->address));
-        const int64_t others = ParseInteger(config["brokerPermission"]).value_or(wire::kPermRead) &
-                               ~int64_t{wire::kPermWrite};
-        const int64_t permission = others | (*writable ? wire::kPermWrite : 0);
-        return client::UpdateBrokerConfig(ctx, *call.client, broker->address,
-                                          {{"brokerPermission", fmt::to_string(permission)}});
-      });
-  std::vector<Outcome> outcomes;
-  for (size_t i = 0; i < brokers.size(); ++i) {
-    outcomes.push_back({brokers[i]->name, brokers[i]->address, notes[i]});
-  }
-  return call.Results(outcomes);
+  call.Renew();
+  RMQ_TRY(const BrokerState* named, call.Broker(call.names[0]));
+  RMQ_TRY(const BrokerState* source, call.Source(named->name));
+  const int64_t before = source->seen == 0 ? wire::kPermRead : source->permission;
+  const int64_t after = *writable ? before | wire::kPermWrite : before & ~int64_t{wire::kPermWrite};
+  call.change = {.subject = named->name,
+                 .before = Json::Object({{"writable", (before & wire::kPermWrite) != 0}}),
+                 .after = Json::Object({{"writable", *writable}})};
+  const auto updates = UpdatesFor(*call.state, {Configured::Of(*source)},
+                                  {{"brokerPermission", fmt::to_string(after)}});
+  return call.Results(ApplyUpdates(call, updates).outcomes);
 }
 
 // CONSOLE-51.

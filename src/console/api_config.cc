@@ -1,37 +1,21 @@
 #include <fmt/format.h>
 
 #include "base/trim.h"
-#include "client/admin/admin.h"
-#include "client/admin/admin_call.h"
 #include "console/handlers.h"
+#include "console/server_settings.h"
 #include "console/setting_rules.h"
-#include "wire/config_description.h"
-#include "wire/properties_text.h"
 
 namespace rmq::console {
 namespace {
 
 constexpr size_t kMostServersNamed = 1000;
 
-struct Configured {
-  std::string name;
-  std::string address;
-  std::string why;  // it is known not to answer
-};
-
-struct ServerConfig {
-  bool described = false;  // else the keys have names and values alone
-  std::string file;
-  std::map<std::string, wire::KeyDescription> keys;
-};
-
 // Only servers of the cluster are asked, whatever address a request names.
 Checked<std::vector<Configured>> ConfiguredServers(
     const Call& call, const std::optional<std::vector<std::string>>& addresses) {
   std::vector<Configured> all;
   if (call.names[0] == "brokers") {
-    for (const BrokerState& one : call.state->brokers)
-      all.push_back({one.name, one.address, one.why});
+    for (const BrokerState& one : call.state->brokers) all.push_back(Configured::Of(one));
   } else if (call.names[0] == "nameservers") {
     for (const auto& one : call.state->name_servers)
       all.push_back({"NameServer", one.address, one.why});
@@ -52,36 +36,6 @@ Checked<std::vector<Configured>> ConfiguredServers(
   return named;
 }
 
-Result<ServerConfig> FetchServerConfig(Context& ctx, const Call& call, const Configured& server) {
-  wire::RemotingCommand request =
-      wire::MakeRequest(call.names[0] == "brokers" ? wire::RequestCode::kGetBrokerConfig
-                                                   : wire::RequestCode::kGetNamesrvConfig);
-  request.ext_fields.Set(wire::kDescribeField, true);
-  RMQ_TRY(const auto answer, client::AskServer(ctx, *call.client, server.address,
-                                               std::move(request), "read settings"));
-  ServerConfig config{.described = answer.ext_fields.Find(wire::kDescribeField).has_value()};
-  if (config.described) {
-    RMQ_TRY(const auto description, wire::FromJson<wire::ConfigDescription>(answer.body));
-    config.file = description.file;
-    for (const wire::KeyDescription& key : description.keys) config.keys[key.name] = key;
-  } else {
-    RMQ_TRY(const auto properties, wire::ParseProperties(answer.body.text()));
-    for (const wire::ConfigProperty& property : properties) {
-      config.keys[property.key] = {.name = property.key, .value = property.value};
-    }
-  }
-  return config;
-}
-
-// Viewers read the configuration, and the audit keeps it.
-std::string_view Shown(std::string_view key, std::string_view value) {
-  constexpr std::string_view kSecrets[] = {"password", "secret", "credentials",
-                                           "initAuthenticationUser", "ExporterHeader"};
-  const bool secret = std::ranges::any_of(
-      kSecrets, [&](std::string_view word) { return ContainsIgnoringCase(key, word); });
-  return secret && !value.empty() ? "(hidden)" : value;
-}
-
 Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
   const wire::KeyDescription* described = nullptr;
   std::set<std::string_view> different;
@@ -97,8 +51,8 @@ Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
     if (config.described && (described == nullptr || described->meaning.empty())) described = &key;
     different.insert(key.value);
     values.Push(
-        Json::Object({{"value", Shown(name, key.value)},
-                      {"running", config.described ? Json(Shown(name, key.running)) : Json()},
+        Json::Object({{"value", ShownValue(name, key.value)},
+                      {"running", config.described ? Json(ShownValue(name, key.running)) : Json()},
                       {"origin", Json::TextOrNull(key.origin)}}));
   }
   const wire::KeyDescription none;
@@ -118,52 +72,13 @@ Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
                        {"locked", key.locked},
                        {"drift", different.size() > 1 && !IsPerServerKey(name)},
                        {"perServer", IsPerServerKey(name)},
+                       {"shared", IsSharedKey(name)},
                        {"values", values}});
-}
-
-struct Applied {
-  std::string note;
-  std::map<std::string, std::string> before;
-  Json changes = Json::Array();
-};
-
-// CONSOLE-10. Servers pass over keys that they don't know, and Apache's over values that they can't
-// read.
-Result<Applied> ApplySettings(Context& ctx, const Call& call, const Configured& server,
-                              const client::TextMap& changes) {
-  RMQ_TRY(ServerConfig before, FetchServerConfig(ctx, call, server));
-  for (const auto& [name, value] : changes) {
-    if (before.keys.contains(name)) continue;
-    return Fail(ErrorCode::kRejected, fmt::format("it has no key '{}'; nothing is changed", name));
-  }
-  const auto update =
-      call.names[0] == "brokers" ? client::UpdateBrokerConfig : client::UpdateNameServerConfig;
-  Applied applied;
-  RMQ_TRY(applied.note, update(ctx, *call.client, server.address, changes));
-  const auto say = [&](std::string_view more) {
-    applied.note += fmt::format("{}{}", applied.note.empty() ? "" : "; ", more);
-  };
-  // A broker that changes its role may not answer for a moment.
-  const Result<ServerConfig> after = FetchServerConfig(ctx, call, server);
-  for (const auto& [name, value] : changes) {
-    const wire::KeyDescription& was = before.keys[name];
-    const bool told = after.has_value() && after->keys.contains(name);
-    applied.before[name] = Shown(name, was.value);
-    applied.changes.Push(
-        Json::Object({{"key", name},
-                      {"before", Shown(name, was.value)},
-                      {"after", Shown(name, told ? after->keys.at(name).value : value)},
-                      {"effect", Json::TextOrNull(was.effect)}}));
-    if (was.origin == "flag")
-      say(fmt::format("the command line sets {} again at the next start", name));
-  }
-  if (!before.described) say("this server neither checks values nor says when they take effect");
-  return applied;
 }
 
 struct ConfigRequest {
   client::TextMap changes;
-  std::vector<Configured> servers;
+  std::vector<ServerUpdate> updates;
 };
 
 // CONSOLE-49.
@@ -182,7 +97,7 @@ Checked<ConfigRequest> ReadConfigRequest(Call& call) {
     return Refuse(400, fmt::format("{} is set for one server at a time", name),
                   "Choose one server. In the API, name its address in `servers`.");
   }
-  return ConfigRequest{changes, servers};
+  return ConfigRequest{changes, UpdatesFor(*call.state, servers, changes)};
 }
 
 // Servers that are known not to answer are not asked.
@@ -225,20 +140,22 @@ Reply GetConfig(Call& call) {
 // CONSOLE-50.
 Reply PostConfigPreview(Call& call) {
   RMQ_TRY(const ConfigRequest request, ReadConfigRequest(call));
-  const auto configs = FetchServerConfigs(call, request.servers);
+  const auto servers =
+      std::ranges::to<std::vector>(request.updates | std::views::transform(&ServerUpdate::server));
+  const auto configs = FetchServerConfigs(call, servers);
   Missing missing;
   Json warnings = Json::Array();
   for (size_t i = 0; i < configs.size(); ++i) {
-    const Configured& server = request.servers[i];
+    const Configured& server = servers[i];
     if (!configs[i].has_value()) {
       missing.Add(server.name, server.address, configs[i].error().message());
       continue;
     }
-    for (const auto& [name, value] : request.changes) {
+    for (const auto& [name, value] : request.updates[i].values) {
       const auto key = configs[i]->keys.find(name);
       if (key == configs[i]->keys.end()) continue;
-      const std::string_view text = WarningFor({name, key->second.value, Trim(value, kLineBlanks)},
-                                               call.state->FindBroker(server.address));
+      const std::string_view text =
+          WarningFor({name, key->second.value, Trim(value, kLineBlanks)}, server.broker);
       if (text.empty()) continue;
       warnings.Push(Json::Object(
           {{"server", server.name}, {"address", server.address}, {"key", name}, {"text", text}}));
@@ -249,26 +166,11 @@ Reply PostConfigPreview(Call& call) {
 
 Reply PatchConfig(Call& call) {
   RMQ_TRY(const ConfigRequest request, ReadConfigRequest(call));
-  const std::vector<Configured>& servers = request.servers;
   Json after = Json::Object({});
-  for (const auto& [name, value] : request.changes) after.Set(name, Shown(name, value));
-  const auto applied =
-      client::AskEach(call.ctx, servers, [&](Context& ctx, const Configured& server) {
-        return ApplySettings(ctx, call, server, request.changes);
-      });
-  call.change = {.subject = call.names[0], .before = Json::Object({}), .after = after};
-  std::vector<Outcome> outcomes;
-  for (size_t i = 0; i < servers.size(); ++i) {
-    Outcome& outcome = outcomes.emplace_back(Outcome{servers[i].name, servers[i].address});
-    outcome.changes = applied[i].has_value() ? applied[i]->changes : Json::Array();
-    if (applied[i].has_value()) {
-      outcome.note = applied[i]->note;
-      call.change.before.Set(servers[i].address, applied[i]->before);
-    } else {
-      outcome.note = Fail(applied[i].error());
-    }
-  }
-  return call.Results(outcomes);
+  for (const auto& [name, value] : request.changes) after.Set(name, ShownValue(name, value));
+  const AppliedUpdates applied = ApplyUpdates(call, request.updates);
+  call.change = {.subject = call.names[0], .before = applied.before, .after = after};
+  return call.Results(applied.outcomes);
 }
 
 }  // namespace rmq::console

@@ -91,7 +91,7 @@ Record = {place: text, next: offset, checksumFits: bool,
 Config = {...Partial, servers: [{server: text, address: text, described: bool, file: text?}],
   keys: [{name: text, type: text?, default: text?, min: offset?, max: offset?, oneOf: [text]?,
     meaning: text?, unit: text?, defaultNote: text?, unsupported: text?,
-    effect: Effect?, important: bool, locked: bool, drift: bool, perServer: bool,
+    effect: Effect?, important: bool, locked: bool, drift: bool, perServer: bool, shared: bool,
     values: [{value: text, running: text?, origin: text?}?]}]}
 
 Perm = 'RW' | 'R' | 'W' | '-'

@@ -414,8 +414,6 @@ export default {
   "Whether the producer waited until it was stored": "生产者是否等待存储完成",
   Why: "原因",
   "Why it lags": "堆积原因",
-  "Without writes, producers move to other brokers. Consumers go on reading.":
-    "禁止写入后，生产者转向其他 Broker，消费者继续读取。",
   "Would a filter match?": "过滤条件是否匹配？",
   "Write queues": "写队列数",
   Written: "已写入",
@@ -441,4 +439,8 @@ export default {
   "{0} of {1} scanned": "扫描 {1} 条，显示 {0} 条",
   "{0} scanned, {1} matched, {2} skipped": "扫描 {0}，匹配 {1}，跳过 {2}",
   "{0}–{1} of {2}": "第 {0}–{1} 项，共 {2} 项",
+  "This applies to the whole replica group {0}, whichever member leads it. Without writes, producers move to other replica groups that have their topic. Consumers go on reading.":
+    "这作用于整个副本组 {0}，无论哪个成员是主节点。停写后，生产者转向有该主题的其他副本组，消费者继续读取。",
+  "Whole replica group": "整个副本组",
+  "All members of its replica group get {0}.": "其副本组的所有成员都会更改 {0}。",
 };

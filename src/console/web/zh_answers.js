@@ -454,4 +454,6 @@ export default {
   "its recovery has begun already": "它的恢复已开始",
   "it has been recovered already": "它已被恢复",
   "Nothing is changed.": "未做任何更改。",
+  "its master has not taken the change": "其主节点未接受该更改",
+  "It gets the change from its master when it is back.": "它恢复后会从主节点获得该更改。",
 };

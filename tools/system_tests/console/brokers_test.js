@@ -42,7 +42,7 @@ journey(
   "row 4: a setting is changed on one broker, is in its file, and is undone",
   async (open) => {
     const page = await open(server, `settings?server=${broker.address}`);
-    await row(page, /^flushDiskType SYNC_FLUSH acknowledges/, "At once").waitFor();
+    await row(page, /^flushDiskType Whole replica group SYNC_FLUSH ack/, "At once").waitFor();
     await fill(page, { flushDiskType: "ASYNC_FLUSH" });
     await press(page, "Review");
     await row(page, "flushDiskType", "SYNC_FLUSH", "ASYNC_FLUSH").last().waitFor();
@@ -147,6 +147,7 @@ journey("row 5: a key in which brokers differ is named, with the value of each",
 journey("row 9: writes to a broker are stopped and allowed again", async (open) => {
   const page = await open(server, "brokers/broker-a");
   await press(page, "Stop writes");
+  await sees(dialog(page), "This applies to the whole replica group broker-a");
   await submit(page, "Stop writes");
   assert.equal(await valueOf("brokerPermission"), "4");
   await press(page, "Allow writes");

@@ -69,7 +69,7 @@ test("row 50: Chinese has each sentence of a finding, and no other", async () =>
 
 test("row 50: Chinese has each sentence of the API's answers, and none that is gone", async () => {
   const answering = readdirSync(`${PAGES}/..`).filter((name) =>
-    /^(api_.*|access|alerts|browser|call|change_reader|console|input|messages|model|outcome|poller|recordings|reset_plan|setting_rules|webhook)\.cc$/.test(
+    /^(api_.*|access|alerts|browser|call|change_reader|console|input|messages|model|outcome|poller|recordings|reset_plan|server_settings|setting_rules|webhook)\.cc$/.test(
       name,
     ),
   );

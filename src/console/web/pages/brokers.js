@@ -113,7 +113,10 @@ const switchWrites = (shown) =>
     submit: writesTitle(shown),
     danger: shown.writable,
     view: () =>
-      h("p", t`Without writes, producers move to other brokers. Consumers go on reading.`),
+      h(
+        "p",
+        t`This applies to the whole replica group ${shown.name}, whichever member leads it. Without writes, producers move to other replica groups that have their topic. Consumers go on reading.`,
+      ),
     request: () => ["PUT", ["brokers", shown.address, "writable"], { writable: !shown.writable }],
   });
 

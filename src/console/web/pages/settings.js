@@ -114,6 +114,7 @@ async function review(kind, { keys, servers }, draft, server) {
   const request = ["PATCH", ["config", kind], { set: draft, servers: server && [server] }];
   const { danger, notices } = await dangersOf(request);
   const changed = keys.filter(({ name }) => name in draft);
+  const shared = changed.filter((key) => key.shared).map(({ name }) => name);
   form({
     title: t`Change settings`,
     submit: t`Apply`,
@@ -121,6 +122,9 @@ async function review(kind, { keys, servers }, draft, server) {
     look: "wide",
     view: () => [
       h("p", t`On ${servers.map(nameOf).join(", ")}`),
+      server &&
+        shared.length > 0 &&
+        notice("info", t`All members of its replica group get ${shared.join(", ")}.`),
       h(
         ".card",
         table(t`Changes`, changed, [
@@ -157,6 +161,7 @@ const keyColumns = (draft, toAll, servers) => [
         key.drift && badge(t`Differing`, "warn"),
         key.locked && badge(t`In the file only`),
         key.perServer && toAll && !key.locked && badge(t`One server at a time`),
+        key.shared && route().query.server && badge(t`Whole replica group`),
       ]),
       explanation(key),
     ],
