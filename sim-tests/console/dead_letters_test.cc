@@ -240,5 +240,29 @@ TEST(DeadLetterMarks, AFileWithAWrongRangeIsRefused) {
   EXPECT_THAT(marks.error().message(), HasSubstr("%DLQ%a: the range from 3"));
 }
 
+// CONSOLE-118.
+SIM_TEST(DeadLetters, AnEditedCopyKeepsAllThatWasNotEdited) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "topics/orders/messages",
+            R"({"body": "old", "tag": "paid", "messageGroup": "user-1",
+                "properties": {"REGION": "a\nb", "__own": "1"}})");
+  MakeDeadLetters(s, desk, 0);
+  const std::string dead = "messages/broker-a/%25DLQ%25billing/0/0";
+
+  const Answer shown = desk.Get(dead);
+  const Answer sent =
+      desk.Call("POST", dead + "/copy", R"({"topic": "orders", "body": "new", "tag": ""})");
+
+  EXPECT_EQ(shown["copy.topic"] + " " + shown["copy.messageGroup"], "orders user-1");
+  EXPECT_EQ(shown["copy.properties.RETRY_TOPIC"], "absent");
+  const Answer copy = desk.Get("messages/" + sent["sent.0.place"]);
+  EXPECT_EQ(copy["text"] + " " + copy["tag"], "new null");
+  EXPECT_EQ(copy["properties.REGION"], "a\nb");
+  EXPECT_EQ(copy["properties.__own"], "1");
+  EXPECT_EQ(copy["properties.__SHARDINGKEY"], "user-1");
+}
+
 }  // namespace
 }  // namespace rmq::simtest

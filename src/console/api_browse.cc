@@ -235,7 +235,12 @@ Reply GetTail(Call& call) {
 
 Reply GetMessage(Call& call) {
   RMQ_TRY(const client::MessagePtr message, FetchMessage(call, call.names));
-  return MessageJson(*message, kBodyAlone);
+  Json properties = Json::Object({});
+  for (const auto [name, value] : OwnPropertiesOf(*message)) properties.Set(name, value);
+  const auto group = message->properties.Find(wire::kPropertyShardingKey);
+  const Json copy = Json::Object(
+      {{"topic", OriginOf(*message)}, {"messageGroup", group}, {"properties", properties}});
+  return MessageJson(*message, kBodyAlone).Set("copy", copy);
 }
 
 // A body may be a page with scripts: browsers must save it, not show it.

@@ -99,11 +99,27 @@ std::vector<std::string> KeysIn(std::string_view text) {
   return keys;
 }
 
-// What brokers have added, and what would hold a copy back or treat it as a retry.
-bool IsOfItsWay(std::string_view name) {
-  return wire::IsReservedProperty(name) || name.starts_with("TIMER_") || name.starts_with("__") ||
-         name == wire::kPropertyCluster || name == wire::kPropertyDlqOriginTopic ||
-         name == wire::kPropertyDlqOriginMessageId;
+// Gives `message` the fields that the request has, and leaves the others as they are. Returns the
+// number of copies to send.
+Result<int64_t> ReadMessageFields(Input& input, client::Message& message) {
+  if (const auto body = input.Text("body")) message.body = Bytes::Copy(*body);
+  if (const auto keys = input.Text("keys")) message.keys = KeysIn(*keys);
+  message.tags = input.Text("tag").value_or(message.tags);
+  message.sharding_key = input.Text("messageGroup").value_or(message.sharding_key);
+  message.delay_level = input.Int32("delayLevel", 0, 1000).value_or(0);
+  if (const auto time = input.Text("deliverAt")) {
+    const auto ms = ParseTime(*time);
+    if (!ms.has_value()) input.Refuse("deliverAt", "must be a time");
+    message.deliver_time = WallTime{ms.value_or(0)};
+  }
+  if (input.Has("properties")) message.properties = {};
+  for (const auto& [name, value] : input.TextsByName("properties")) {
+    RMQ_TRY(wire::CheckUserProperty(name, value));
+    message.properties.Set(name, value);
+  }
+  const int64_t count = input.Int("count", 1, kMostCopies).value_or(1);
+  RMQ_TRY(input.Check());
+  return count;
 }
 
 // POP-17: a group pops this topic once it has an offset there. A reset is durable, unlike a commit.
@@ -235,31 +251,15 @@ Checked<void> CheckRoomForMarks(const Call& call) {
 }  // namespace
 
 Reply PostMessage(Call& call) {
-  Input& input = call.input;
-  client::Message message{.topic = call.names[0],
-                          .body = Bytes::Copy(input.RequiredText("body")),
-                          .tags = input.Text("tag").value_or(""),
-                          .keys = KeysIn(input.Text("keys").value_or("")),
-                          .sharding_key = input.Text("messageGroup").value_or(""),
-                          .delay_level = input.Int32("delayLevel", 0, 1000).value_or(0)};
-  if (const auto time = input.Text("deliverAt")) {
-    const auto ms = ParseTime(*time);
-    if (!ms.has_value()) input.Refuse("deliverAt", "must be a time");
-    message.deliver_time = WallTime{ms.value_or(0)};
-  }
-  const auto properties = input.TextsByName("properties");
-  const int64_t count = input.Int("count", 1, kMostCopies).value_or(1);
-  RMQ_TRY(input.Check());
-  for (const auto& [name, value] : properties) {
-    RMQ_TRY(wire::CheckUserProperty(name, value));
-    message.properties.Set(name, value);
-  }
+  client::Message message{.topic = call.names[0]};
+  call.input.RequiredText("body");
+  RMQ_TRY(const int64_t count, ReadMessageFields(call.input, message));
   return SendCopies(call, message, count);
 }
 
+// CONSOLE-118.
 Reply PostCopy(Call& call) {
   client::Message copy{.topic = call.input.RequiredText("topic")};
-  RMQ_TRY(call.input.Check());
   RMQ_TRY(const client::MessagePtr message, FetchMessage(call, call.names));
   if (call.masks.Cover(*message)) {
     return Refuse(403, "this message is masked", "A copy in another topic would not be masked.");
@@ -272,11 +272,10 @@ Reply PostCopy(Call& call) {
   copy.keys = KeysIn(message->keys());
   copy.sharding_key = message->properties.Find(wire::kPropertyShardingKey).value_or("");
   copy.flag = message->flag;
-  for (const auto [name, value] : message->properties) {
-    if (!IsOfItsWay(name)) copy.properties.Set(name, value);
-  }
+  copy.properties = OwnPropertiesOf(*message);
+  RMQ_TRY(const int64_t count, ReadMessageFields(call.input, copy));
   call.change.before = PlaceOf(*message);
-  return SendCopies(call, copy, 1);
+  return SendCopies(call, copy, count);
 }
 
 Reply PostConsume(Call& call) {

@@ -26,6 +26,8 @@ class Input {
   explicit Input(const http::Fields& query) : query_(&query) {}
   explicit Input(const wire::JsonValue& object);
 
+  // Whether a JSON object has this field.
+  bool Has(std::string_view name) { return Field(name) != nullptr; }
   std::optional<std::string> Text(std::string_view name);
   std::string RequiredText(std::string_view name);
   std::optional<std::string> OneOf(std::string_view name,

@@ -20,6 +20,14 @@ bool BodyHas(const client::MessageExt& message, std::string_view lower_part) {
   return memmem(body.data(), body.size(), lower_part.data(), lower_part.size()) != nullptr;
 }
 
+// What brokers and clients add by themselves, and what would hold a copy back or make it a retry.
+bool IsAddedOnTheWay(std::string_view name) {
+  return wire::IsReservedProperty(name) || name.starts_with("TIMER_") ||
+         name.starts_with(wire::kTransientPropertyPrefix) || name == wire::kPropertyShardingKey ||
+         name == wire::kPropertyTransactionId || name == "__STARTDELIVERTIME" ||
+         name == wire::kPropertyTransactionCheckTimes || name == "RECOVERED_FROM";
+}
+
 }  // namespace
 
 std::string PlaceOf(const MessageQueue& queue, QueueOffset offset) {
@@ -66,6 +74,14 @@ std::string OriginOf(const client::MessageExt& message) {
   if (!wire::IsRetryOrDlqTopic(topic)) return std::string(topic);
   topic = properties.Find(wire::kPropertyDlqOriginTopic).value_or(topic);
   return std::string(properties.Find(wire::kPropertyRetryTopic).value_or(topic));
+}
+
+wire::Properties OwnPropertiesOf(const client::MessageExt& message) {
+  wire::Properties own;
+  for (const auto [name, value] : message.properties) {
+    if (!IsAddedOnTheWay(name)) own.Set(name, value);
+  }
+  return own;
 }
 
 std::string_view DestinationOf(const client::MessageExt& copy) {

@@ -23,6 +23,8 @@ inline std::string PlaceOf(const client::MessageExt& message) {
 Json MessageJson(const client::MessageExt& message, size_t most_body_bytes);
 // The topic that it was sent to, also if it waits, is retried or is dead.
 std::string OriginOf(const client::MessageExt& message);
+// The properties that the sender has set, apart from tag, keys, message group and delay.
+wire::Properties OwnPropertiesOf(const client::MessageExt& message);
 // Of a copy that waits in a topic of the system, the topic where it will go; else its own.
 std::string_view DestinationOf(const client::MessageExt& copy);
 // Whether it is a half message, or the copy of one that was given up.

@@ -156,7 +156,7 @@ Life = {...Partial, message: Message,
   trace: {found: bool, why: text?, remedy: text?}}
 Explanation = {matches: bool, type: 'TAG' | 'SQL92', expression: text, text: text,
   values: [{name: text, value: text?}]}
-NewMessage = {body: text, tag?: text, keys?: text, properties?: {*: text}, delayLevel?: int,
+MessageFields = {tag?: text, keys?: text, properties?: {*: text}, delayLevel?: int,
   deliverAt?: time, messageGroup?: text, count?: int}
 Sent = {sent: [{id: text, offsetId: text, place: text?, status: text}]}
 )";

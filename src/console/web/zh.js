@@ -443,4 +443,5 @@ export default {
     "这作用于整个副本组 {0}，无论哪个成员是主节点。停写后，生产者转向有该主题的其他副本组，消费者继续读取。",
   "Whole replica group": "整个副本组",
   "All members of its replica group get {0}.": "其副本组的所有成员都会更改 {0}。",
+  "A value in double quotes is read as a JSON string.": "双引号中的值按 JSON 字符串解析。",
 };

@@ -16,6 +16,7 @@ import {
   tile,
   visit,
 } from "./browser.js";
+import { until } from "./cluster.js";
 import { inspectInAllLooks } from "./inspection.js";
 import { openShop } from "./shop.js";
 
@@ -249,3 +250,22 @@ journey(
     await showsTopic(page, bulk(0));
   },
 );
+
+journey("an edited dead letter goes to its topic with all its properties", async (open) => {
+  const properties = { REGION: "eu", note: "one\ntwo=2", __SHARDINGKEY: "user-1" };
+  const [sent] = await topicWith("Edited", 1, () => ["old", properties]);
+  await client.createGroup("editor");
+  await client.giveUp("editor", sent);
+  await until(async () => (await server.api("groups/editor")).deadLetters === 1);
+  const page = await open(server, "messages/broker-a/%25DLQ%25editor/0/0");
+  await press(page, "Copy to a topic");
+  assert.equal(await dialog(page).getByLabel("Topic").inputValue(), "Edited");
+  await press(dialog(page), "Cancel");
+
+  await press(page, "Edit and send");
+  const lines = await dialog(page).getByLabel("Properties").inputValue();
+  await submit(page, "Send", { Body: "new", Properties: `${lines}\nadded=1` });
+
+  const { items } = await server.api("topics/Edited/messages?body=new");
+  assert.partialDeepStrictEqual(items[0].properties, { ...properties, added: "1" });
+});

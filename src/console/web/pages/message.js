@@ -191,11 +191,8 @@ export async function message({ path, query }) {
     ask(path),
     ask([...path, "life"]).catch((error) => ({ error })),
   ]);
-  const { topic, tag, keys, text } = shown;
+  const { topic, tag, keys, text, copy } = shown;
   const properties = Object.entries(shown.properties).map(([name, value]) => ({ name, value }));
-  const own = properties
-    .filter(({ name }) => !/^[A-Z_]+$/.test(name))
-    .map(({ name, value }) => `${name}=${value}`);
   return [
     heading(
       `${topic} · ${shown.broker}/${shown.queue}@${shown.offset}`,
@@ -204,10 +201,10 @@ export async function message({ path, query }) {
       text != null &&
         !shown.truncated &&
         action(t`Edit and send`, () =>
-          sendMessage({ topic, tag, keys: keys.join(" "), body: text, properties: own.join("\n") }),
+          sendMessage({ ...copy, tag, keys: keys.join(" "), body: text }, path),
         ),
       action(t`Copy to a topic`, () =>
-        post(path, "copy", t`Copy to a topic`, "topic", t`Topic`, { topic }),
+        post(path, "copy", t`Copy to a topic`, "topic", t`Topic`, { topic: copy.topic }),
       ),
     ),
     missing(life),

@@ -1,6 +1,7 @@
 // Making, changing and purging a topic, and sending to it.
 import { field, fields, form } from "../components/form.js";
 import { notice } from "../components/notices.js";
+import { linesOf, propertiesOf } from "../components/property_lines.js";
 import { count, parseTime } from "../format.js";
 import { go } from "../router.js";
 import { t } from "../words.js";
@@ -73,22 +74,27 @@ export function editTopic(old) {
   );
 }
 
-// `given` has what the form begins with.
-export function sendMessage(given) {
-  const values = { topic: "", body: "", properties: "", delayLevel: 0, count: 1, ...given };
+// `given` has what the form begins with. With the path of an `original` it sends a copy of that
+// message, which keeps all that was not edited.
+export function sendMessage(given, original) {
+  const first = {
+    topic: "",
+    body: "",
+    delayLevel: 0,
+    count: 1,
+    ...given,
+    properties: linesOf(given?.properties ?? {}),
+  };
+  const values = { ...first };
   const request = () => {
-    const { topic, properties, deliverAt, ...rest } = values;
-    const pairs = [...properties.matchAll(/^\s*([^=\n]+?)\s*(?:=(.*))?$/gm)].map(
-      ([, name, value]) => [name, value ?? ""],
-    );
-    const filled = Object.entries({ ...rest, deliverAt: deliverAt && parseTime(deliverAt) }).filter(
-      ([, value]) => value,
-    );
-    return [
-      "POST",
-      ["topics", topic.trim(), "messages"],
-      { ...Object.fromEntries(filled), properties: Object.fromEntries(pairs) },
-    ];
+    const { topic, ...rest } = values;
+    const isSent = ([name, value]) => (original ? value !== first[name] : value);
+    const body = Object.fromEntries(Object.entries(rest).filter(isSent));
+    if ("properties" in body) body.properties = propertiesOf(body.properties);
+    body.deliverAt = body.deliverAt ? parseTime(body.deliverAt) : undefined;
+    return original
+      ? ["POST", [...original, "copy"], { topic: topic.trim(), ...body }]
+      : ["POST", ["topics", topic.trim(), "messages"], body];
   };
   form({
     title: t`Send a message`,
@@ -100,7 +106,11 @@ export function sendMessage(given) {
         field(values, "body", t`Body`, { rows: 5, required: true, autofocus: !!given }),
         field(values, "tag", t`Tag`),
         field(values, "keys", t`Keys`),
-        field(values, "properties", t`Properties`, { rows: 2, placeholder: "name=value" }),
+        field(values, "properties", t`Properties`, {
+          rows: 2,
+          placeholder: "name=value",
+          hint: t`A value in double quotes is read as a JSON string.`,
+        }),
         field(values, "delayLevel", t`Delay level`, { min: 0 }),
         field(values, "deliverAt", t`Deliver at`, { type: "datetime-local", step: 1 }),
         field(values, "messageGroup", t`Message group`),
