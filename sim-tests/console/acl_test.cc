@@ -321,5 +321,20 @@ SIM_TEST(Acl, AWrongEntryIsRefusedByItsWord) {
   EXPECT_EQ(cause(R"("resource": "*", "actions": ["Pub"])"), "there is no user shop");
 }
 
+// CONSOLE-119.
+SIM_TEST(Acl, BrokersThatRefuseTheConsoleAreNotCalledDown) {
+  Scenario s(ctx, sim, {.brokers = 2, .closed = true});
+  s.Begin();
+  Desk desk(s, {.credentials = {"shop", "wrong"}});
+  desk.Watch(seconds(5));
+
+  const Answer overview = desk.Get("overview");
+
+  EXPECT_THAT(overview.Each("alarms", "code"), testing::Each("console_refused"));
+  EXPECT_THAT(overview.Each("incidents", "cause.remedy"),
+              ElementsAre(HasSubstr("ROCKETMQ_ACCESS_KEY")));
+  EXPECT_THAT(overview.Each("brokers", "refused"), ElementsAre("true", "true"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -42,12 +42,9 @@ struct UserTables {
   }
 };
 
-// A broker that refuses the Console's polls counts as down, though it answers.
 Result<void> CheckAnswers(const BrokerState& broker) {
-  const Error why(ErrorCode::kRejected, broker.why);
   if (broker.up()) return {};
-  if (client::IsAnswer(why, wire::ResponseCode::kNoPermission)) return Fail(why);
-  return Fail(ErrorCode::kUnavailable, broker.why);
+  return Fail(broker.refuses_console ? ErrorCode::kRejected : ErrorCode::kUnavailable, broker.why);
 }
 
 Checked<UserTables> FetchUserTables(Call& call, const std::string& part) {

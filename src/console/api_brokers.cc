@@ -161,6 +161,7 @@ Json BrokerRow(const BrokerState& broker, const State& state) {
                     {"behindBytes", broker.behind_bytes}});
   if (broker.status.contains("draining")) row.Set("draining", true);
   if (broker.is_far) row.Set("far", true);
+  if (broker.refuses_console) row.Set("refused", true);
   if (broker.waits_for_role) row.Set("waiting", true);
   return unknown.Into(row);
 }

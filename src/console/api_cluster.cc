@@ -50,6 +50,7 @@ Reply GetOverview(Call& call) {
   for (const NameServerState& server : state.name_servers) {
     name_servers.Push(Json::Object({{"address", server.address},
                                     {"up", server.why.empty()},
+                                    {"refused", server.refuses_console},
                                     {"why", Json::TextOrNull(server.why)}}));
   }
   int64_t topics = 0;

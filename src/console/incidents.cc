@@ -45,7 +45,9 @@ Alarm SummaryOfDeadServers(const State& state, size_t down_count) {
     host_responds[address.substr(0, address.rfind(':'))] |= responds;
     ++server_count;
   };
-  for (const NameServerState& server : state.name_servers) add(server.address, server.why.empty());
+  for (const NameServerState& server : state.name_servers) {
+    add(server.address, server.why.empty() || server.refuses_console);
+  }
   for (const ControllerState& controller : state.controllers)
     add(controller.address, controller.up());
   for (const BrokerState& broker : state.brokers) add(broker.address, broker.runs());
@@ -93,6 +95,10 @@ class CauseFinder {
   // Empty if no other alarm explains it. Following the causes never leads in a circle.
   [[nodiscard]] Index CauseOf(const Alarm& alarm) const {
     if (IsDeadServer(alarm)) return Find("servers_down");
+    if (HasCode(alarm, {"console_refused"})) {  // One wrong user explains all refusals.
+      const Index first = Find("console_refused");
+      return first == Find("console_refused", alarm.name) ? std::nullopt : first;
+    }
     if (HasCode(alarm, {"no_controller_majority"})) return Find("controller_down");
     if (HasCode(alarm, {"proxy_failing"})) return AnyOutage();
     if (alarm.kind == "broker") return CauseAtBroker(alarm, *state_.FindBroker(alarm.name));

@@ -211,7 +211,8 @@ bool HasNewRole(const BrokerState& before, const wire::BrokerSurvey& now) {
 void Model::Apply(Observation observation) {
   if (observation.name_server) {
     NameServer& server = name_servers_[observation.address];
-    server = {.why = std::move(observation.why)};
+    server = {.why = std::move(observation.why),
+              .refuses_console = observation.refused.value_or(false)};
     if (!observation.registered.has_value()) return;
     server.registered.emplace();
     for (const Registration& node : *observation.registered) {
@@ -234,6 +235,8 @@ void Model::Apply(Observation observation) {
     if (known == brokers_.end()) return;
     BrokerState& state = known->second.state;
     state.why = observation.why.empty() ? "does not respond" : observation.why;
+    state.refuses_console = observation.refused.value_or(false);
+    if (state.refuses_console) state.ha.reset();
     state.waits_for_role = observation.ha.has_value();
     if (state.waits_for_role) {
       state.mode = observation.ha->mode.value_or(state.mode);
@@ -328,7 +331,7 @@ std::optional<KeepReason> Model::ReasonToKeep(const std::string& address) const 
   const auto known = brokers_.find(address);
   if (known == brokers_.end()) return std::nullopt;
   const BrokerState& broker = known->second.state;
-  if (broker.up()) return KeepReason::kAnswers;
+  if (broker.up() || broker.refuses_console) return KeepReason::kAnswers;
   const auto expects_it = [&](const auto& entry) { return Expects(entry.second.state, broker); };
   if (std::ranges::any_of(brokers_, expects_it)) return KeepReason::kExpected;
   if (IsRegistered(address)) return KeepReason::kRegistered;
@@ -381,6 +384,7 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   const auto got_before = state.Number(got);
   state.why.clear();
   state.waits_for_role = false;
+  state.refuses_console = false;
   const int64_t seen_before = std::exchange(state.seen, at);
   state.name = survey.name;
   state.cluster = survey.cluster;
@@ -502,7 +506,7 @@ std::shared_ptr<const State> Model::StateAt(int64_t at, const DeadLetterMarks& m
   const auto state = std::make_shared<State>();
   state->at = at;
   for (const auto& [address, server] : name_servers_) {
-    state->name_servers.push_back({address, server.why});
+    state->name_servers.push_back({address, server.why, server.refuses_console});
   }
   const Sources sources = AddBrokers(*state);
   AddSites(*state);

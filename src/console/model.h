@@ -43,6 +43,7 @@ struct Observation {
   std::optional<wire::BrokerSurvey> survey;
   std::optional<wire::HaRuntimeInfo> ha;  // without a `survey`: the broker waits for a role
   std::optional<std::vector<wire::VanishedGroup>> vanished;  // of a NameServer
+  std::optional<bool> refused;  // `why` is a refusal of the Console's user.
 
   template <typename V>
   void Fields(V& v) {
@@ -54,6 +55,7 @@ struct Observation {
     v.Field("survey", survey);
     v.Field("ha", ha);
     v.Field("vanished", vanished);
+    v.Field("refused", refused);
   }
 };
 
@@ -115,6 +117,7 @@ class Model {
   };
   struct NameServer {
     std::string why;
+    bool refuses_console = false;
     std::optional<std::set<std::string>> registered;
     std::set<std::string> registered_names;
     std::vector<wire::VanishedGroup> vanished;

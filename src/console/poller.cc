@@ -3,6 +3,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_call.h"
 #include "client/admin/admin_targets.h"
+#include "client/answer_error.h"
 #include "console/survey_pages.h"
 
 namespace rmq::console {
@@ -144,12 +145,15 @@ void Poller::Ask(const std::string& address, Server& server, bool name_server) {
     if (!name_server && !seen.has_value() && seen.error().code() == ErrorCode::kRejected) {
       refusing = FetchHaStatusBriefly(ctx, client_, address);
     }
+    const bool is_refused =
+        !seen.has_value() && client::IsAnswer(seen.error(), wire::ResponseCode::kNoPermission);
     server.busy = false;
     server.answers = seen.has_value();
     if (!server.answers) users_.Remove(address);
     Observation observation =
         server.answers ? *std::move(seen) : Observation{.why = WhyNoAnswer(seen.error())};
     if (refusing.has_value() && refusing->waiting.has_value()) observation.ha = std::move(refusing);
+    if (is_refused && !observation.ha.has_value()) observation.refused = true;
     observation.at = client_.runtime().clock().WallNow().ms;
     observation.address = address;
     observation.name_server = name_server;

@@ -86,7 +86,8 @@ void FindMissingMaster(const BrokerState& broker, const State& state, Findings& 
   const BrokerState* informed = &broker;  // A member that has never responded has no known mode.
   for (const BrokerState& member : state.brokers) {
     if (member.name != broker.name) continue;
-    if (member.up() && member.master()) return;
+    // The NameServers tell the id of a member that refuses the Console.
+    if ((member.up() || member.refuses_console) && member.master()) return;
     ++members;
     if (informed->mode.empty()) informed = &member;
   }
@@ -193,8 +194,17 @@ Level LevelOfOutage(bool is_far) {
   return is_far ? Level::kWarning : Level::kError;
 }
 
+// CONSOLE-119.
+Finding RefusedConsoleFinding(std::string_view who, std::string_view why) {
+  return {"console_refused", Level::kError,
+          fmt::format("{} runs, but refuses the Console: {}.", who, why),
+          "Start the Console with a user that the servers accept, in ROCKETMQ_ACCESS_KEY and "
+          "ROCKETMQ_SECRET_KEY."};
+}
+
 // CONSOLE-94.
 Finding NotServingFinding(const BrokerState& broker, const std::string& who) {
+  if (broker.refuses_console) return RefusedConsoleFinding(who, broker.why);
   if (broker.waits_for_role) {
     return {
         "broker_waiting", LevelOfOutage(broker.is_far),
@@ -272,6 +282,7 @@ std::vector<Finding> FindingsOf(const ProxyState& proxy, const State& state) {
 
 Findings FindingsOf(const NameServerState& server) {
   if (server.why.empty()) return {};
+  if (server.refuses_console) return {RefusedConsoleFinding("NameServer", server.why)};
   return {{"nameserver_down", Level::kError,
            fmt::format("The NameServer at {} is down: {}.", server.address, server.why),
            "Look at its process and the network, and check the Console's flag -n."}};

@@ -52,7 +52,8 @@ Proxy = {...ProxyRow, ...OfState, findings: [Finding],
 
 BrokerRow = {name: text, id: int, member: text?, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
-  version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, draining?: bool, waiting?: bool, far?: bool, inRate: number?, outRate: number?,
+  version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, draining?: bool, waiting?: bool, refused?: bool,
+  far?: bool, inRate: number?, outRate: number?,
   sendP99Ms: number?, diskUsed: number?, term: int?, replicasInSync: int?, behindBytes: int?, ...Unknown}
 Broker = {...BrokerRow, ...OfState, findings: [Finding],
   status: [{key: text, value: text, section: text, meaning: text?}],
@@ -134,7 +135,7 @@ Move = {...Queue, from?: offset, to: offset, change?: int}
 Alarm = {...Finding, name: text,
   kind: 'broker' | 'nameserver' | 'controller' | 'proxy' | 'group' | 'topic' | 'cluster'}
 Overview = {...OfState, ...Unknown, topics: int, groups: int, messages: int, inRate: number?,
-  outRate: number?, lag: int?, nameServers: [{address: text, up: bool, why: text?}],
+  outRate: number?, lag: int?, nameServers: [{address: text, up: bool, refused: bool, why: text?}],
   brokers: [BrokerRow], proxies: [ProxyRow], laggards: [GroupRow], busiest: [TopicRow],
   controllers: [{address: text, id: text?, up: bool, why: text?}], alarms: [Alarm],
   incidents: [{cause: Alarm, consequences: [Alarm], consequenceCount: int}]}

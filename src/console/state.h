@@ -44,7 +44,8 @@ struct Finding {
 
 struct NameServerState {
   std::string address;
-  std::string why;  // it does not answer; empty: it does
+  std::string why;               // it does not answer; empty: it does
+  bool refuses_console = false;  // It runs, and `why` is its refusal (CONSOLE-119).
 };
 
 // A controller, as the brokers report it. CONSOLE-93.
@@ -114,10 +115,11 @@ struct BrokerState {
   bool in_new_role = false;
   bool waits_for_role =
       false;  // It runs, but is not up() because it refuses requests (CONSOLE-94).
+  bool refuses_console = false;  // It runs, and `why` is its refusal (CONSOLE-119).
   std::vector<Finding> findings;
 
   bool up() const { return why.empty(); }
-  bool runs() const { return up() || waits_for_role; }
+  bool runs() const { return up() || waits_for_role || refuses_console; }
   bool master() const { return id == 0; }
   // Whether it has been the master for long enough to know its consumers.
   bool is_settled_master() const { return up() && master() && !in_new_role; }

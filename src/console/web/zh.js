@@ -444,4 +444,5 @@ export default {
   "Whole replica group": "整个副本组",
   "All members of its replica group get {0}.": "其副本组的所有成员都会更改 {0}。",
   "A value in double quotes is read as a JSON string.": "双引号中的值按 JSON 字符串解析。",
+  "Refuses the Console": "拒绝控制台",
 };

@@ -234,4 +234,7 @@ export default {
   "{0} min": "{0} 分钟",
   "{0} h": "{0} 小时",
   "{0} days": "{0} 天",
+  "{0} runs, but refuses the Console: {1}.": "{0} 在运行，但拒绝控制台：{1}。",
+  "Start the Console with a user that the servers accept, in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.":
+    "请在 ROCKETMQ_ACCESS_KEY 和 ROCKETMQ_SECRET_KEY 中设置服务器接受的用户。",
 };

@@ -7,9 +7,9 @@ import { LEVELS, TONES } from "./notices.js";
 import { badge, brokerLink, groupLink, link, topicLink } from "./parts.js";
 import { figure, plain, table } from "./table.js";
 
-export const brokerBadge = ({ up, writable, draining, waiting, far }) =>
+export const brokerBadge = ({ up, writable, draining, waiting, refused, far }) =>
   !up
-    ? badge(waiting ? t`Waiting` : t`Down`, far ? "warn" : "bad")
+    ? badge(refused ? t`Refuses the Console` : waiting ? t`Waiting` : t`Down`, far ? "warn" : "bad")
     : writable === false || draining
       ? badge(draining ? t`Draining` : t`No writes`, "warn")
       : badge(t`Up`, "good");

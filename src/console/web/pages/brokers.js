@@ -155,7 +155,7 @@ export async function broker({ path: [, given] }) {
       ]),
       live && h("a.button", { href: href(["settings"], { server: address }) }, t`Settings`),
       shown.up && action(writesTitle(shown), () => switchWrites(shown)),
-      !shown.up && adminAction(t`Forget`, () => forget(shown)),
+      !shown.up && !shown.refused && adminAction(t`Forget`, () => forget(shown)),
     ),
     shown.findings.map(finding),
     tiles(

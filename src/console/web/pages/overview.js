@@ -71,13 +71,15 @@ function attention(incidents, all) {
 
 const serverBadge =
   (kind) =>
-  ({ address, up }) =>
-    badge(`${kind} ${address}${up ? "" : ` · ${t`Down`}`}`, !up && "bad");
+  ({ address, up, refused }) => {
+    const state = refused ? t`Refuses the Console` : t`Down`;
+    return badge(`${kind} ${address}${up ? "" : ` · ${state}`}`, !up && "bad");
+  };
 
 export async function overview({ query }) {
   const [state, past] = await Promise.all([get(["overview"]), history("cluster")]);
   const { brokers, controllers, laggards, busiest } = state;
-  const up = brokers.filter(({ up }) => up).length;
+  const up = brokers.filter(({ up, refused }) => up || refused).length;
   const controllersUp = controllers.filter(({ up }) => up).length;
   const proxies = state.proxies.filter((proxy) => proxy.state !== "stopped");
   const proxiesUp = proxies.filter((proxy) => proxy.state === "up").length;
