@@ -264,5 +264,24 @@ SIM_TEST(DeadLetters, AnEditedCopyKeepsAllThatWasNotEdited) {
   EXPECT_EQ(copy["properties.__SHARDINGKEY"], "user-1");
 }
 
+// CONSOLE-69.
+SIM_TEST(DeadLetters, AResendIsNoRetryUntilItsListenerFailsAgain) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetters(s, desk, 3);
+  const auto findings = [&] { return desk.Get("groups/billing").Each("findings", "code"); };
+
+  for (const int offset : {0, 1, 2})
+    desk.Call("POST", "groups/billing/resend", DeadLetterAt(offset));
+  desk.Watch(seconds(5));
+  EXPECT_THAT(findings(), Not(Contains("retries")));
+
+  const Reader billing(s, {.group = "billing"},
+                       [](Context&, const auto&) { return client::ConsumeResult::kRetry; });
+  desk.Watch(seconds(60));
+  EXPECT_THAT(findings(), Contains("retries"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -8,6 +8,7 @@
 #include "console/dead_letter_file.h"
 #include "console/handlers.h"
 #include "console/messages.h"
+#include "console/poller.h"
 #include "console/pop_mode.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
@@ -163,9 +164,12 @@ Checked<void> Resend(Call& call, const std::string& group, bool pops, client::Me
   if (pops) {
     RMQ_TRY(request.header.topic, PreparePopRetryTopic(call, group, message));
   }
-  RMQ_TRY(
-      const StoredCopy copy,
-      SendTo(call, request, {request.header.topic, message.queue.broker_name, 0}, /*waits=*/false));
+  const MessageQueue queue{request.header.topic, message.queue.broker_name, 0};
+  // A poll may see the copy before its response is here.
+  call.poller->ExpectResends(queue, 1);
+  const Result<StoredCopy> sent = SendTo(call, request, queue, /*waits=*/false);
+  if (!sent.has_value()) call.poller->ExpectResends(queue, -1);
+  RMQ_TRY(const StoredCopy copy, sent);
   if (copy.code == wire::ResponseCode::kSuccess) return {};
   return Refuse(502,
                 fmt::format("its copy is stored but may be lost ({}), so it stays open",

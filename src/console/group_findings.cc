@@ -275,7 +275,7 @@ Finding RetriesFinding(const GroupState& group, const TopicState& retries, const
     arrived += state.FindTopic(name)->recent_messages;
   const double share = retries.recent_messages /
                        std::max({arrived, group.recent_messages, retries.recent_messages, 1.0});
-  const std::string ago = SpanInWords(static_cast<double>(state.at - retries.last_write) / 1000);
+  const std::string ago = SpanInWords(static_cast<double>(state.at - retries.last_arrival) / 1000);
   return {
       "retries", share >= kAlarmingShare ? Level::kWarning : Level::kInfo,
       share >= kAlarmingShare
@@ -288,7 +288,8 @@ Finding RetriesFinding(const GroupState& group, const TopicState& retries, const
 
 void FindFailures(const GroupState& group, const State& state, Findings& findings) {
   const auto is_recent = [&](const TopicState* topic) {
-    return topic != nullptr && topic->last_write > 0 && state.at - topic->last_write < kRecentMs;
+    return topic != nullptr && topic->last_arrival > 0 &&
+           state.at - topic->last_arrival < kRecentMs;
   };
   const TopicState* retries = state.FindTopic(wire::RetryTopic(group.name));
   if (is_recent(retries)) findings.push_back(RetriesFinding(group, *retries, state));

@@ -282,6 +282,13 @@ void Model::NoteIdleGroups(int64_t at, const Broker& broker) {
   }
 }
 
+void Model::ExpectResends(const std::string& broker_name, const std::string& topic, int64_t count) {
+  for (auto& [address, broker] : brokers_) {
+    if (broker.state.name != broker_name) continue;
+    if ((broker.unseen_resends[topic] += count) <= 0) broker.unseen_resends.erase(topic);
+  }
+}
+
 void Model::Forget(const std::string& address) {
   brokers_.erase(address);
   std::erase_if(idle_groups_, [&](const auto& idle) {
@@ -404,6 +411,8 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   state.out_rate = count(broker.got, got_before, got);
   state.load = broker.load.Add(at, state, window_ms_);
 
+  // A new role session may have other queues, so what was expected of the old ones is void.
+  if (state.native && survey.whole) broker.unseen_resends.clear();
   DropGone(survey.whole, survey.topics, survey.gone_topics, broker.topics);
   DropGone(survey.whole, survey.groups, survey.gone_groups, broker.groups);
   if (state.native) {  // It has looked at all rows, also at those that it leaves out.
@@ -417,9 +426,15 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
     Topic& topic = broker.topics[row.name];
     if (topic.row == nullptr && state.native &&
         !survey.whole) {  // It was made since the last survey.
-      TakeTopic(seen_before, {.sent_bytes = 0}, topic);
+      TakeTopic(seen_before, {.sent_bytes = 0}, 0, topic);
     }
-    TakeTopic(at, std::move(row), topic);
+    const auto resends = broker.unseen_resends.find(row.name);
+    if (resends == broker.unseen_resends.end()) {
+      TakeTopic(at, std::move(row), 0, topic);
+      continue;
+    }
+    resends->second -= TakeTopic(at, std::move(row), resends->second, topic);
+    if (resends->second == 0) broker.unseen_resends.erase(resends);
   }
   for (wire::SurveyedGroup& row : survey.groups) {
     Group& group = broker.groups[row.name];
@@ -429,7 +444,7 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   for (auto& [name, group] : broker.groups) group.as_of = at;  // TakeGroup needs the earlier time.
 }
 
-void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const {
+int64_t Model::TakeTopic(int64_t at, wire::SurveyedTopic row, int64_t resends, Topic& topic) const {
   int64_t step = 0;
   if (topic.row != nullptr && topic.row->counted) {
     for (wire::SurveyedQueue& queue : row.queues) {
@@ -440,13 +455,20 @@ void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const {
   }
   if (topic.row == nullptr) topic.first_seen = at;
   if (row.counted) topic.stored.Add(at, step, window_ms_);
-  topic.recent.Add(at, step);
+  resends = std::min(resends, step);
+  topic.recent.Add(at, step - resends);
+  if (step > 0) topic.ends_with_resend = resends == step;
+  for (const wire::SurveyedQueue& queue : row.queues) {
+    if (!topic.ends_with_resend)
+      topic.last_arrival = std::max(topic.last_arrival, queue.last_write);
+  }
   if (row.sent_bytes.has_value()) {
     const int64_t now = *row.sent_bytes;
     const int64_t before = topic.row == nullptr ? now : topic.row->sent_bytes.value_or(now);
     topic.sent_bytes.Add(at, std::max<int64_t>(now - before, 0), window_ms_);
   }
   topic.row = std::make_shared<const wire::SurveyedTopic>(std::move(row));
+  return resends;
 }
 
 void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {
@@ -589,6 +611,7 @@ void Model::AddTopics(const Sources& sources, State& state) {
       AddRate(topic.in_rate, *at, known.stored.PerSecond());
       if (known.row->sent_bytes) AddRate(topic.in_bytes_rate, *at, known.sent_bytes.PerSecond());
       topic.recent_messages += known.recent.At(state.at);
+      topic.last_arrival = std::max(topic.last_arrival, known.last_arrival);
       if (!known.row->counted) topic.messages.reset();
       for (const wire::SurveyedQueue& queue : known.row->queues) {
         if (topic.messages.has_value()) *topic.messages += queue.max - queue.min;

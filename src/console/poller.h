@@ -40,6 +40,10 @@ class Poller final : public StateSource {
   const History& history() const override { return history_; }
   // Unlike At, it does not make the rounds faster.
   std::shared_ptr<const State> newest() const { return state_; }
+  // See Model::ExpectResends.
+  void ExpectResends(const MessageQueue& queue, int64_t count) {
+    model_.ExpectResends(queue.broker_name, queue.topic, count);
+  }
 
  private:
   struct Server {
