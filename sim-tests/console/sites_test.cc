@@ -207,5 +207,19 @@ SITES_PAGE_TEST(AConfirmationOrdersOnlyOneTakeover) {
   EXPECT_GT(s.GenerationAtWest(), generation);
 }
 
+// CONSOLE-120.
+SIM_TEST(Sites, TheSettingsOfTwoCorrectSitesDoNotDiffer) {
+  const SitesDesk s(ctx, sim, GroupMode::kController);
+
+  const Answer config = s.desk->Get("config/brokers");
+
+  std::vector<std::string> differing;
+  const std::vector<std::string> drift = config.Each("keys", "drift");
+  for (size_t i = 0; i < drift.size(); ++i) {
+    if (drift[i] == "true") differing.push_back(config[fmt::format("keys.{}.name", i)]);
+  }
+  EXPECT_THAT(differing, IsEmpty());
+}
+
 }  // namespace
 }  // namespace rmq::simtest

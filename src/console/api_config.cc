@@ -36,9 +36,22 @@ Checked<std::vector<Configured>> ConfiguredServers(
   return named;
 }
 
+// CONSOLE-120.
+bool Drifts(const std::string& name, const std::vector<ServerConfig>& configs) {
+  if (IsPerServerKey(name)) return false;
+  std::map<std::string_view, std::string_view> value_by_site;
+  return std::ranges::any_of(configs, [&](const ServerConfig& config) {
+    const auto key = config.keys.find(name);
+    if (key == config.keys.end()) return false;
+    const auto zone = IsPerSiteKey(name) ? config.keys.find("zone") : config.keys.end();
+    const std::string_view site =
+        zone == config.keys.end() ? std::string_view() : zone->second.value;
+    return value_by_site.try_emplace(site, key->second.value).first->second != key->second.value;
+  });
+}
+
 Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
   const wire::KeyDescription* described = nullptr;
-  std::set<std::string_view> different;
   Json values = Json::Array();
   for (const ServerConfig& config : configs) {
     const auto found = config.keys.find(name);
@@ -49,7 +62,6 @@ Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
     const wire::KeyDescription& key = found->second;
     // During an upgrade only some servers explain their keys.
     if (config.described && (described == nullptr || described->meaning.empty())) described = &key;
-    different.insert(key.value);
     values.Push(
         Json::Object({{"value", ShownValue(name, key.value)},
                       {"running", config.described ? Json(ShownValue(name, key.running)) : Json()},
@@ -70,7 +82,7 @@ Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
                        {"effect", Json::TextOrNull(key.effect)},
                        {"important", key.important},
                        {"locked", key.locked},
-                       {"drift", different.size() > 1 && !IsPerServerKey(name)},
+                       {"drift", Drifts(name, configs)},
                        {"perServer", IsPerServerKey(name)},
                        {"shared", IsSharedKey(name)},
                        {"values", values}});

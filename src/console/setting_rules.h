@@ -11,6 +11,9 @@ namespace rmq::console {
 // Whether the key says who or where a server is, so that servers differ in it by design.
 bool IsPerServerKey(std::string_view key);
 
+// CONSOLE-120. Whether each site has a value of its own.
+bool IsPerSiteKey(std::string_view key);
+
 struct SettingChange {
   std::string_view key;
   std::string_view before;
