@@ -221,5 +221,16 @@ SIM_TEST(Sites, TheSettingsOfTwoCorrectSitesDoNotDiffer) {
   EXPECT_THAT(differing, IsEmpty());
 }
 
+// CONSOLE-93.
+SIM_TEST(Sites, TheControllersOfALostSiteStayInTheCount) {
+  SitesDesk s(ctx, sim, GroupMode::kController);
+
+  s.Kill("east");
+  s.desk->Watch(seconds(20));
+
+  EXPECT_THAT(s.desk->Get("overview").Each("controllers", "up"),
+              testing::UnorderedElementsAre("null", "null", "null", "true", "true", "true"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -36,7 +36,7 @@ Json ControllerRows(const State& state) {
   for (const ControllerState& controller : state.controllers) {
     list.Push(Json::Object({{"address", controller.address},
                             {"id", Json::TextOrNull(controller.id)},
-                            {"up", controller.up()},
+                            {"up", controller.is_unknown ? Json() : Json(controller.up())},
                             {"why", Json::TextOrNull(controller.why)}}));
   }
   return list;

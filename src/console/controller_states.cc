@@ -37,6 +37,26 @@ std::map<std::string_view, std::set<std::string>> ControllersByBrokerName(const 
   return addresses;
 }
 
+// Adds the controllers that only stopped brokers have reported. A member that runs at the same site
+// has the newer list.
+void AddUnknownControllers(std::set<std::string> shown, State& state) {
+  for (const BrokerState& broker : state.brokers) {
+    if (broker.runs() || !broker.ha.has_value() || !broker.ha->controllers.has_value()) continue;
+    const auto knows_better = [&](const BrokerState& other) {
+      return other.name == broker.name && other.site == broker.site && !other.Controllers().empty();
+    };
+    if (std::ranges::any_of(state.brokers, knows_better)) continue;
+    for (const wire::ControllerStatus& one : *broker.ha->controllers) {
+      if (one.id.empty() || !shown.insert(one.addr).second) continue;
+      state.controllers.push_back({.address = one.addr,
+                                   .id = one.id,
+                                   .why = "none of its brokers runs",
+                                   .is_unknown = true});
+    }
+  }
+  std::ranges::sort(state.controllers, {}, &ControllerState::address);
+}
+
 }  // namespace
 
 void AddControllers(State& state) {
@@ -62,6 +82,7 @@ void AddControllers(State& state) {
     }
   }
   for (const std::string& address : in_use) state.controllers.push_back(reported.at(address));
+  AddUnknownControllers(std::move(in_use), state);
   for (auto& [addresses, quorum] : quorums) {
     quorum.addresses = fmt::to_string(fmt::join(addresses, ";"));
     quorum.count = std::ssize(addresses);

@@ -48,8 +48,9 @@ Alarm SummaryOfDeadServers(const State& state, size_t down_count) {
   for (const NameServerState& server : state.name_servers) {
     add(server.address, server.why.empty() || server.refuses_console);
   }
-  for (const ControllerState& controller : state.controllers)
-    add(controller.address, controller.up());
+  for (const ControllerState& controller : state.controllers) {
+    if (!controller.is_unknown) add(controller.address, controller.up());
+  }
   for (const BrokerState& broker : state.brokers) add(broker.address, broker.runs());
   for (const ProxyState& proxy : state.proxies) {
     if (proxy.status == ProxyState::Status::kStopped) continue;

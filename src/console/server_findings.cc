@@ -290,7 +290,7 @@ Findings FindingsOf(const NameServerState& server) {
 
 // CONSOLE-93.
 Findings FindingsOf(const ControllerState& controller) {
-  if (controller.up()) return {};
+  if (controller.up() || controller.is_unknown) return {};
   return {{"controller_down", LevelOfOutage(controller.is_far),
            fmt::format("No broker reaches the controller at {}: {}.", controller.address,
                        controller.why),

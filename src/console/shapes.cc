@@ -137,7 +137,7 @@ Alarm = {...Finding, name: text,
 Overview = {...OfState, ...Unknown, topics: int, groups: int, messages: int, inRate: number?,
   outRate: number?, lag: int?, nameServers: [{address: text, up: bool, refused: bool, why: text?}],
   brokers: [BrokerRow], proxies: [ProxyRow], laggards: [GroupRow], busiest: [TopicRow],
-  controllers: [{address: text, id: text?, up: bool, why: text?}], alarms: [Alarm],
+  controllers: [{address: text, id: text?, up: bool?, why: text?}], alarms: [Alarm],
   incidents: [{cause: Alarm, consequences: [Alarm], consequenceCount: int}]}
 
 Mark = 'open' | 'resent' | 'dismissed'

@@ -51,9 +51,10 @@ struct NameServerState {
 // A controller, as the brokers report it. CONSOLE-93.
 struct ControllerState {
   std::string address;
-  std::string id;       // empty: not known
-  std::string why;      // no broker reaches it; empty: one does
-  bool is_far = false;  // Only learners outside their home use it.
+  std::string id;           // empty: not known
+  std::string why;          // no broker reaches it; empty: one does
+  bool is_far = false;      // Only learners outside their home use it.
+  bool is_unknown = false;  // None of its brokers runs, so it may be up or down.
 
   bool up() const { return why.empty(); }
 };

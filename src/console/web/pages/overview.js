@@ -72,7 +72,7 @@ function attention(incidents, all) {
 const serverBadge =
   (kind) =>
   ({ address, up, refused }) => {
-    const state = refused ? t`Refuses the Console` : t`Down`;
+    const state = refused ? t`Refuses the Console` : up === null ? t`unknown` : t`Down`;
     return badge(`${kind} ${address}${up ? "" : ` · ${state}`}`, !up && "bad");
   };
 
