@@ -113,6 +113,7 @@ SIM_TEST_SEEDS(ReplicaView, AKilledLeaderHasASuccessorOfALaterTerm, /*seeds=*/3)
   EXPECT_THAT(after.Each("replication.replicas", "behindBytes"), ElementsAre("0"));
   EXPECT_EQ(std::ranges::count(desk.Get("brokers").Each("items", "role"), "leader"), 1);
   EXPECT_THAT(ViewOfMember(desk, s, first).Each("findings", "code"), ElementsAre("broker_down"));
+  EXPECT_THAT(ViewOfMember(desk, s, first).Each("replication.replicas"), IsEmpty());
   EXPECT_EQ(desk.Get("topics/orders")["messages"], "5");
   EXPECT_THAT(desk.Get("topics").Each("missing"), IsEmpty());
 }

@@ -176,13 +176,14 @@ Json ReplicationOf(const BrokerState& broker, const State& state) {
   };
   const auto end = StatusCount(broker, "commitLogMaxOffset");
   std::string_view master;
-  if (broker.ha.has_value()) {
+  // The connections that a broker has reported end with it.
+  if (broker.runs() && broker.ha.has_value()) {
     for (const wire::HaConnectionRuntimeInfo& link : broker.ha->ha_connection_info) {
       add(link.addr, link.slave_ack_offset, link.diff, link.in_sync);
     }
     const auto& follows = broker.ha->ha_client_runtime_info;
     if (follows.has_value()) master = follows->master_addr;
-  } else {
+  } else if (broker.up()) {
     for (const BrokerState& other : state.brokers) {
       if (other.name != broker.name || &other == &broker || !other.up()) continue;
       if (other.master() && !broker.master()) master = other.address;
