@@ -163,5 +163,20 @@ TEST(Webhook, ItsUrlIsPlainHttpAndCanAddNoHeader) {
   }
 }
 
+// CONSOLE-33.
+SIM_TEST(Alerts, ANewRuleReplacesNoneAndCanFire) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const auto status_of = [&](std::string_view method, std::string_view rule) {
+    return desk.Call(method, "alerts/rule", rule).status();
+  };
+
+  EXPECT_EQ(status_of("POST", R"({"name": "errors", "when": "lag"})"), 409);
+  EXPECT_EQ(status_of("PUT", R"({"name": "full", "when": "diskPercent", "above": 300})"), 400);
+  EXPECT_EQ(status_of("POST", R"({"name": "late", "when": "lag"})"), 200);
+  EXPECT_THAT(desk.Get("alerts").Each("rules", "when"), testing::ElementsAre("error", "lag"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

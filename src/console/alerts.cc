@@ -218,21 +218,31 @@ Reply Alerts::List(Call& call) const {
       .Set("webhook", webhook_ == nullptr ? Json() : webhook_->Describe());
 }
 
-Reply Alerts::Put(Call& call) {
+Reply Alerts::Put(Call& call, IfTaken if_taken) {
   RMQ_TRY(const AlertRule rule, ReadRule(call.input.RequiredText("name"), call.input));
-  return Change(call, rule.name, rule);
+  // A stored rule is not checked for this, so that the Console still starts with it.
+  constexpr int64_t kFullDiskPercent = 100;
+  if (rule.when == "diskPercent" && rule.above >= kFullDiskPercent) {
+    return Refuse(400, "a disk is never more than 100 % full", "Correct it and try again.");
+  }
+  return Change(call, rule.name, rule, if_taken);
 }
 
 Reply Alerts::Delete(Call& call) {
   const std::string name = call.input.RequiredText("name");
   RMQ_TRY(call.input.Check());
-  return Change(call, name, std::nullopt);
+  return Change(call, name, std::nullopt, IfTaken::kReplace);
 }
 
-Reply Alerts::Change(Call& call, const std::string& name, const std::optional<AlertRule>& rule) {
+Reply Alerts::Change(Call& call, const std::string& name, const std::optional<AlertRule>& rule,
+                     IfTaken if_taken) {
   RMQ_TRY(const auto turn, changing_.Lock(call.ctx));
   std::vector<AlertRule> rules = rules_;
   if (const auto old = std::ranges::find(rules, name, &AlertRule::name); old != rules.end()) {
+    if (if_taken == IfTaken::kRefuse) {
+      return Refuse(409, fmt::format("there is a rule {} already", name),
+                    "Choose another name, or edit that rule.");
+    }
     call.change.before = RuleRow(*old);
     rules.erase(old);
   } else if (!rule.has_value()) {

@@ -33,7 +33,9 @@ class Alerts {
 
   // The handlers of `alerts`. A change that can't be stored is a Problem, and is not made.
   Reply List(Call& call) const;
-  Reply Put(Call& call);
+  // What becomes of a rule that has the same name.
+  enum class IfTaken : uint8_t { kRefuse, kReplace };
+  Reply Put(Call& call, IfTaken if_taken);
   Reply Delete(Call& call);
 
  private:
@@ -48,7 +50,8 @@ class Alerts {
 
   static Json Row(const Key& key, const Alert& alert, std::string_view state);
   void Tell(const std::vector<std::pair<Json, std::string>>& news);
-  Reply Change(Call& call, const std::string& name, const std::optional<AlertRule>& rule);
+  Reply Change(Call& call, const std::string& name, const std::optional<AlertRule>& rule,
+               IfTaken if_taken);
 
   runtime::Runtime& runtime_;
   const std::string cluster_;

@@ -53,8 +53,10 @@ const std::vector<Route>& Routes() {
       {"GET", "waiting", GetWaiting, "What brokers hold back", "", "Waiting", kCluster},
       {"GET", "alerts", [](Call& call) { return call.alerts->List(call); }, "Alerts and their rules", "Paging",
        "Alerts", kCluster},
-      {"PUT", "alerts/rule", [](Call& call) { return call.alerts->Put(call); }, "Make or replace a rule",
-       "AlertRule", "{ok: bool}", kAdmin, "alert.rule"},
+      {"POST", "alerts/rule", [](Call& call) { return call.alerts->Put(call, Alerts::IfTaken::kRefuse); },
+       "Make a rule", "AlertRule", "{ok: bool}", kAdmin, "alert.rule"},
+      {"PUT", "alerts/rule", [](Call& call) { return call.alerts->Put(call, Alerts::IfTaken::kReplace); },
+       "Make or replace a rule", "AlertRule", "{ok: bool}", kAdmin, "alert.rule"},
       {"DELETE", "alerts/rule", [](Call& call) { return call.alerts->Delete(call); }, "Delete a rule",
        "{name: text}", "{ok: bool}", kAdmin, "alert.delete"},
 

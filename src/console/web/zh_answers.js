@@ -456,4 +456,7 @@ export default {
   "Nothing is changed.": "未做任何更改。",
   "its master has not taken the change": "其主节点未接受该更改",
   "It gets the change from its master when it is back.": "它恢复后会从主节点获得该更改。",
+  "a disk is never more than 100 % full": "磁盘使用率不会超过 100 %",
+  "there is a rule {0} already": "规则 {0} 已存在",
+  "Choose another name, or edit that rule.": "请换个名称，或编辑该规则。",
 };

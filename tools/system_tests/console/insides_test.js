@@ -269,3 +269,12 @@ journey("row 11: the header chooses among clusters, and the browser remembers", 
   await fill(page, { Cluster: "prod" });
   await row(page, "Orders").waitFor();
 });
+
+journey("a new rule begins with a limit that fits its measure", async (open) => {
+  const page = await open(server, "alerts");
+  await press(page, "New rule");
+  await fill(dialog(page), { Name: "errors", When: "diskPercent" });
+  assert.equal(await dialog(page).getByLabel("Above").inputValue(), "80");
+  await press(dialog(page), "Save");
+  await sees(dialog(page).getByRole("alert"), "there is a rule errors already");
+});

@@ -18,10 +18,24 @@ const MEASURES = {
   diskPercent: t`A broker's disk, in percent`,
   behindBytes: t`Replication lag, in bytes`,
 };
+const USUAL_LIMITS = {
+  lag: 10_000,
+  lagSeconds: 300,
+  deadLetters: 0,
+  diskPercent: 80,
+  behindBytes: 2 ** 28,
+};
 const hasLimit = ({ when }) => when !== "error" && when !== "warning";
 
 function editRule(old) {
-  const values = { name: "", when: "lagSeconds", subject: "*", above: 300, forSeconds: 60, ...old };
+  const values = {
+    name: "",
+    when: "lagSeconds",
+    subject: "*",
+    above: USUAL_LIMITS.lagSeconds,
+    forSeconds: 60,
+    ...old,
+  };
   form({
     title: old ? t`Edit ${old.name}` : t`New rule`,
     submit: t`Save`,
@@ -33,8 +47,10 @@ function editRule(old) {
         hasLimit(values) && field(values, "above", t`Above`, { min: 0 }),
         field(values, "forSeconds", t`Duration in seconds`, { min: 0 }),
       ),
+    // A limit means something else for another measure.
+    changed: ({ id }) => id === "field-when" && (values.above = USUAL_LIMITS[values.when] ?? 0),
     request: () => [
-      "PUT",
+      old ? "PUT" : "POST",
       ["alerts", "rule"],
       { ...values, above: hasLimit(values) ? values.above : 0 },
     ],
