@@ -336,5 +336,35 @@ SIM_TEST(Acl, BrokersThatRefuseTheConsoleAreNotCalledDown) {
   EXPECT_THAT(overview.Each("brokers", "refused"), ElementsAre("true", "true"));
 }
 
+// CONSOLE-54.
+SIM_TEST(Acl, AListOfResourcesIsAnEntryForEachAndAnImpossibleNameIsRefused) {
+  Scenario s(ctx, sim, {.brokers = 1, .closed = true});
+  s.Begin();
+  Desk desk(s, {.credentials = SimulatedInnerUser()});
+  desk.Call("POST", "acl/users", kNewShop);
+  const auto allow = [&](std::string_view resource) {
+    return desk.Call(
+        "PUT", "acl/users/shop/entry",
+        fmt::format(R"({{"resource": "{}", "actions": ["Pub"], "decision": "Allow"}})", resource));
+  };
+
+  EXPECT_EQ(allow("Topic:a,b").status(), 400);
+  EXPECT_EQ(allow("Topic:a Topic:b").status(), 400);
+  EXPECT_EQ(allow("Topic:drafts, Topic:orders")["ok"], "true");
+  EXPECT_THAT(desk.Get("acl/users/shop").Each("entries", "resource"),
+              ElementsAre("Topic:drafts", "Topic:orders"));
+  EXPECT_TRUE(ShopMaySend(s, "first-s3cret", 0));
+}
+
+// CONSOLE-54.
+SIM_TEST(Acl, ANameThatNoPathCanHoldIsRefused) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+
+  EXPECT_EQ(desk.Call("POST", "acl/users", R"({"name": "..", "password": "x"})").status(), 400);
+  EXPECT_EQ(desk.Call("POST", "acl/users", R"({"name": ".", "password": "x"})").status(), 400);
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "access/delegation.h"
+#include "base/text.h"
 #include "base/trim.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_call.h"
@@ -9,6 +10,7 @@
 #include "client/answer_error.h"
 #include "console/broker_users.h"
 #include "console/handlers.h"
+#include "wire/name_rules.h"
 
 namespace rmq::console {
 namespace {
@@ -141,6 +143,29 @@ Result<AclEntry> ReadSlot(Input& input) {
   return AclEntry{.policy_type = type, .resource = resource.ToString()};
 }
 
+// A broker stores an Allow for a name that no request can have, although it grants nothing.
+Result<void> CheckCanBeNamed(const access::Resource& resource) {
+  using enum access::ResourceType;
+  if ((resource.type != kTopic && resource.type != kGroup) || resource.name.empty()) return {};
+  std::string name = resource.name;
+  if (wire::IsRetryTopic(name)) std::ranges::replace(name, '+', '_');  // MSG-64
+  if (wire::ValidateTopic(name).has_value()) return {};
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("no topic or consumer group can have the name '{}'", resource.name));
+}
+
+// `resources` may be a list with commas, as for mqadmin. Each gets a copy of `entry`.
+Result<std::set<AclEntry>> EntriesFor(std::string_view resources, const std::string& policy_type,
+                                      const wire::PolicyEntryInfo& entry) {
+  wire::PolicyInfo policy{.policy_type = policy_type};
+  while (!resources.empty()) {
+    policy.entries.emplace_back(entry).resource = TakePart(resources, ',');
+  }
+  RMQ_TRY(const access::Policies parsed, access::Policies::From({policy}));
+  for (const access::PolicyEntry& one : parsed.entries()) RMQ_TRY(CheckCanBeNamed(one.resource));
+  return EntriesOf(parsed.ToInfos());
+}
+
 Json EntryInSlot(const BrokerUser& user, const AclEntry& slot) {
   for (const AclEntry& entry : user.entries) {
     if (entry.SameSlot(slot)) return AclEntryJson(entry);
@@ -243,6 +268,8 @@ Reply PostAclUser(Call& call) {
       .username = call.input.RequiredText("name"),
       .password = call.input.RequiredText("password"),
       .user_type = call.input.OneOf("type", {"Normal", "Super"}).value_or("Normal")};
+  // Browsers take these two as steps in a path, also if they are percent-encoded.
+  if (user.username == "." || user.username == "..") call.input.Refuse("name", "cannot be . or ..");
   RMQ_TRY(call.input.Check());
   RMQ_TRY(const UserTables all, FetchUserTables(call, user.username));
   if (all.Has(user.username)) {
@@ -319,14 +346,21 @@ Reply PutAclEntry(Call& call) {
   // A broker drops a blank address, and an entry without addresses counts for all.
   if (std::ranges::any_of(sources, [](const auto& one) { return Trim(one, " \t").empty(); }))
     input.Refuse("sourceIps", "has a blank address");
-  RMQ_TRY(const AclEntry slot, ReadSlot(input));
-  const wire::PolicyInfo policy{slot.policy_type, {{slot.resource, *actions, sources, *decision}}};
-  RMQ_TRY(const access::Policies parsed, access::Policies::From({policy}));
-  const std::set<AclEntry> entries = EntriesOf(parsed.ToInfos());
+  const std::string type = input.OneOf("policyType", {"Custom", "Default"}).value_or("Custom");
+  const std::string resources = input.RequiredText("resource");
+  RMQ_TRY(input.Check());
+  RMQ_TRY(const std::set<AclEntry> entries,
+          EntriesFor(resources, type, {"", *actions, sources, *decision}));
   RMQ_TRY(const UserTables all, FetchNamedUser(call));
+  const auto describe_each = [&](const auto& describe) {
+    return entries.size() == 1 ? describe(*entries.begin())
+                               : Json::Array(entries | std::views::transform(describe));
+  };
   return ChangeUser(
-      call, all, name, AclEntryJson(*entries.begin()),
-      [&](const BrokerUser& user) { return EntryInSlot(user, slot); },
+      call, all, name, describe_each(AclEntryJson),
+      [&](const BrokerUser& user) {
+        return describe_each([&](const AclEntry& slot) { return EntryInSlot(user, slot); });
+      },
       [&](UserTable& table, const BrokerState&) { return table.PutEntries(name, entries); });
 }
 

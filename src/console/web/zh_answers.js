@@ -459,4 +459,6 @@ export default {
   "a disk is never more than 100 % full": "磁盘使用率不会超过 100 %",
   "there is a rule {0} already": "规则 {0} 已存在",
   "Choose another name, or edit that rule.": "请换个名称，或编辑该规则。",
+  "no topic or consumer group can have the name '{0}'": "主题或消费组不能命名为“{0}”",
+  "{0} cannot be . or ..": "{0} 不能是 . 或 ..",
 };
