@@ -445,4 +445,6 @@ export default {
   "All members of its replica group get {0}.": "其副本组的所有成员都会更改 {0}。",
   "A value in double quotes is read as a JSON string.": "双引号中的值按 JSON 字符串解析。",
   "Refuses the Console": "拒绝控制台",
+  "Nothing was resent, because this dead letter is no longer open.":
+    "未重发，因为该死信已不是待处理状态。",
 };

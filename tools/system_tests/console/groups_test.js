@@ -281,3 +281,13 @@ journey("row 53: an offset above 2^53 keeps each digit, to the broker and back",
   await press(dialog(page), "Reset offsets");
   await sees(dialog(page).getByRole("alert"), "9007199254741093");
 });
+
+journey("a resend that another page has made already is not called done", async (open) => {
+  const places = ["broker-a/%25DLQ%25billing/0/0"];
+  await server.api("groups/billing/marks", "PUT", { places, mark: "open" });
+  const page = await open(server, "groups/billing/dead");
+  await press(row(page, "order-0"), "Resend");
+  await server.api("groups/billing/resend", "POST", { places });
+  await submit(page, "Resend");
+  await sees(page, "Nothing was resent, because this dead letter is no longer open.");
+});

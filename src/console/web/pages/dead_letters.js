@@ -19,6 +19,8 @@ const resendOne = (group, { place }) =>
     submit: t`Resend`,
     view: () => h("p", t`Only ${group} gets it again. It is marked as resent.`),
     request: () => resending(group, [place]),
+    done: ({ results: [{ skipped }] }) =>
+      skipped ? t`Nothing was resent, because this dead letter is no longer open.` : t`Done.`,
   });
 
 function markOne(group, { place, mark }) {
