@@ -142,7 +142,10 @@ function listen() {
 }
 
 async function content(place) {
+  const before = session.user;
   Object.assign(session, await ask(["session"]));
+  // Edits and open dialogs belong to the login that has ended.
+  if (before != null && session.user !== before) return new Promise(() => location.reload());
   settleCluster();
   if (!session.role) return pageOf("login")();
   if (session.recording && !location.hash) await lazy("components/slider", "openAtViolation")();

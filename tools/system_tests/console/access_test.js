@@ -287,3 +287,13 @@ journey("the link that mqstandalone prints shows the messages it has just sent",
   await cluster.ready(standalone, link);
   await sees(await open({ url: link()[1] }, link()[2]), "20 of 20 scanned");
 });
+
+journey("an edit that was not applied ends with the login", async (open) => {
+  const page = await open(guarded, "settings");
+  await logIn(page, "ada");
+  await fill(page, { fileReservedTime: "1" });
+  await sees(page, "Changes: 1");
+  await press(page, "Log out");
+  await logIn(page, "ada");
+  assert.notEqual(await page.getByLabel("fileReservedTime").inputValue(), "1");
+});
