@@ -147,7 +147,7 @@ async function content(place) {
   // Edits and open dialogs belong to the login that has ended.
   if (before != null && session.user !== before) return new Promise(() => location.reload());
   settleCluster();
-  if (!session.role) return pageOf("login")();
+  if (!session.role) return pageWithTexts("login", "login")();
   if (session.recording && !location.hash) await lazy("components/slider", "openAtViolation")();
   const section = SECTIONS.find(({ name }) => name === place.path[0]);
   if (!section) throw { cause: t`There is no such page.` };

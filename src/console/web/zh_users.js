@@ -80,4 +80,7 @@ export default {
     "填 0 时，新密码会立即使运行中的客户端被拒绝。",
   "Types differ": "类型不一致",
   "Which entry decides?": "哪个条目起决定作用？",
+  "These are the users with which clients and tools sign their requests to the brokers. They cannot log in to the Console, whose logins are made with mqconsole --add-user.":
+    "这些是客户端和工具向 Broker 签名请求所用的用户。它们不能登录控制台；控制台的登录用 mqconsole --add-user 创建。",
+  Password: "密码",
 };

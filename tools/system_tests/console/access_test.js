@@ -297,3 +297,10 @@ journey("an edit that was not applied ends with the login", async (open) => {
   await logIn(page, "ada");
   assert.notEqual(await page.getByLabel("fileReservedTime").inputValue(), "1");
 });
+
+journey("the login and the Users page tell the two kinds of users apart", async (open) => {
+  const page = await open(guarded, "users");
+  await sees(page, "The brokers' users, which clients sign with, cannot log in here.");
+  await logIn(page, "ada");
+  await sees(page, "They cannot log in to the Console");
+});

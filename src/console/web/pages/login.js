@@ -44,6 +44,10 @@ export const login = () =>
             required: true,
           }),
         ],
+    h(
+      "p.dim",
+      t`This is a login of the Console. The brokers' users, which clients sign with, cannot log in here. The exception is the Console's own user, if it has no other logins.`,
+    ),
     refusal && failure(refusal),
     h("button.primary", t`Log in`),
   );

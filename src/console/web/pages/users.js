@@ -139,6 +139,10 @@ export async function users({ query }) {
   const [answer, view] = await list("acl/users", t`Users`, columns, undefined, ask);
   return [
     heading(t`Users`, "", filterBox(t`Filter`), adminAction(t`New user`, newUser, "primary")),
+    h(
+      "p.dim",
+      t`These are the users with which clients and tools sign their requests to the brokers. They cannot log in to the Console, whose logins are made with mqconsole --add-user.`,
+    ),
     obstacles(access),
     missing(answer),
     view,
