@@ -247,5 +247,34 @@ SIM_TEST(ListChanges, AMasterWithoutItsSlaveRespondsWithinASecondAndStillListsTh
   EXPECT_EQ(entries.back().subject, "keys traceOn");
 }
 
+// CONSOLE-18.
+SIM_TEST(Audit, APurgeARecoveryAndAnUndoAreFoundByNameAndHaveValues) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  SendNumbered(s, 3);
+  const auto recover_newest = [&] {
+    desk.Call("POST", "recoverable/broker-a/" + desk.Get("recoverable")["items.0.id"]);
+  };
+  desk.Call("POST", "groups", R"({"name": "billing"})");
+  desk.Call("PUT", "groups/billing/offsets",
+            R"({"queues": [{"topic": "orders", "broker": "broker-a", "queue": 0, "to": "2"}]})");
+  recover_newest();
+  const Answer undo = desk.Get("audit?q=billing");
+  s.SleepFor(seconds(1));
+  desk.Call("DELETE", "topics/orders/messages");
+  recover_newest();
+  const Answer audit = desk.Get("audit?q=orders");
+
+  EXPECT_EQ(undo["items.0.action"] + " " + undo["items.0.subject"], "recovery.start billing");
+  EXPECT_EQ(undo["items.0.before.queues.0.to"] + undo["items.0.after.queues.0.to"], "20");
+  EXPECT_EQ(audit["items.0.subject"] + " " + audit["items.0.after.messages"], "orders 3");
+  EXPECT_EQ(audit["items.1.action"] + " " + audit["items.1.before.messages"], "topic.purge 3");
+
+  desk.Call("PUT", "groups/billing/marks",
+            R"({"places": ["broker-a/%25DLQ%25billing/0/0"], "mark": "dismissed"})");
+  EXPECT_EQ(desk.Get("audit?q=%25DLQ%25billing")["total"], "1");
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -232,5 +232,18 @@ SIM_TEST(Sites, TheControllersOfALostSiteStayInTheCount) {
               testing::UnorderedElementsAre("null", "null", "null", "true", "true", "true"));
 }
 
+// CHANGE-1.
+SIM_TEST(Sites, TheAuditNamesTheSiteOfASwitchByAnotherTool) {
+  SitesDesk s(ctx, sim, GroupMode::kDLedger);
+  wire::RemotingCommand order = wire::MakeRequest(wire::RequestCode::kSwitchSite);
+  order.body = Bytes::Copy(R"({"site": "west"})");
+
+  s.Ask(s.first_master, std::move(order));
+  s.desk->Watch(seconds(20));
+
+  EXPECT_THAT(s.desk->Get("audit?source=servers&q=SWITCH_SITE").Each("items", "subject"),
+              Contains("site west"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

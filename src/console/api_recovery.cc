@@ -81,14 +81,35 @@ Checked<wire::Recoverable> FetchAvailable(Call& call, const BrokerState& master)
                 "Nothing is changed.");
 }
 
+// CONSOLE-18. The subject is the name of what is recovered, and saved records have their broker's.
+Change ChangeOf(Call& call, const BrokerState& master, const wire::Recoverable& item) {
+  Change change{
+      .subject = item.topic.empty() ? master.name : item.topic,
+      .after = Json::Object({{"kind", item.kind}, {"broker", master.name}, {"id", item.id}})};
+  if (item.kind != wire::kChangedOffsetsKind) {
+    change.after.Set("messages", client::MessageCountOf(item));
+    return change;
+  }
+  Json before = Json::Array();
+  Json after = Json::Array();
+  for (const QueueReset& move : MovesOfUndo(call, master, item)) {
+    if (move.from.has_value()) before.Push(OffsetRow(move.queue, *move.from));
+    after.Push(OffsetRow(move.queue, move.to));
+  }
+  change.subject = item.group;
+  change.before = Json::Object({{"queues", before}});
+  change.after.Set("queues", after);
+  return change;
+}
+
 // Gives `order` to the master of the replica group that the path names.
 template <typename Order>
 Reply OrderAtMaster(Call& call, Order order) {
   RMQ_TRY(call.input.Check());
   call.Renew();
   RMQ_TRY(const BrokerState* broker, call.Source(call.names[0]));
-  RMQ_TRY(FetchAvailable(call, *broker));
-  call.change.subject = broker->name + " " + call.names[1];
+  RMQ_TRY(const wire::Recoverable item, FetchAvailable(call, *broker));
+  call.change = ChangeOf(call, *broker, item);
   return call.Results(
       call.OnMasters({broker}, [&](Context& ctx, const BrokerState& master) -> Result<void> {
         RMQ_TRY(order(ctx, master.address));
@@ -154,9 +175,12 @@ Reply PostRecoverable(Call& call) {
       .id = call.names[1],
       .allows_late = call.input.Bool("allowLate").value_or(false),
       .includes_consumed = call.input.Bool("includeConsumed").value_or(false)};
-  return OrderAtMaster(call, [&](Context& ctx, const std::string& address) {
-    return client::StartRecovery(ctx, *call.client, address, order);
-  });
+  RMQ_TRY(const Json results, OrderAtMaster(call, [&](Context& ctx, const std::string& address) {
+            return client::StartRecovery(ctx, *call.client, address, order);
+          }));
+  if (order.allows_late) call.change.after.Set("allowLate", true);
+  if (order.includes_consumed) call.change.after.Set("includeConsumed", true);
+  return results;
 }
 
 Reply DeleteRecoverable(Call& call) {

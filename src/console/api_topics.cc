@@ -321,7 +321,9 @@ Reply DeleteMessages(Call& call) {
   call.Renew();
   const std::string& name = call.names[0];
   RMQ_TRY(const TopicState* topic, call.Topic(name));
-  call.change.subject = name;
+  call.change = {.subject = name,
+                 .before = Json::Object({{"messages", topic->messages}}),
+                 .after = Json::Object({{"messages", 0}})};
   const auto purge = [&](Context& ctx, const BrokerState& broker) -> Result<void> {
     RMQ_TRY(client::PurgeTopic(ctx, *call.client, broker.address, name));
     return {};

@@ -190,7 +190,12 @@ Reply Audit::List(Call& call, const Missing& unread) const {
   if (source != "console") add(reported_);
   if (source == "all") std::ranges::stable_sort(rows, std::greater(), &Entry::at);
   return Listing{.count = rows.size(),
-                 .searched = [&](size_t i) { return rows[i]->json.text(); },
+                 // The places of messages have percent-encoded names.
+                 .searched =
+                     [&](size_t i) {
+                       const std::string& text = rows[i]->json.text();
+                       return text + http::PercentDecode(text);
+                     },
                  .row = [&](size_t i) { return rows[i]->json; },
                  .sorts = {{"at", [](size_t i) { return Listing::Key(-static_cast<int64_t>(i)); }}}}
       .Page(call, source == "console" ? Missing() : unread);

@@ -35,7 +35,7 @@ constexpr std::string_view kLoggedHeaderFields[] = {
 constexpr std::string_view kLoggedBodyFields[] = {
     "topicName", "topic",   "groupName", "consumerGroup", "mode",       "subject",
     "resource",  "actions", "decision",  "userType",      "userStatus", "keepFormerPasswordMillis",
-    "id"};
+    "id",        "site"};
 
 std::string_view CutName(std::string_view name) {
   return name.substr(0, kLongestLoggedName);

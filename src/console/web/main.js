@@ -103,7 +103,7 @@ const SECTIONS = [
     live: true,
     admin: true,
   },
-  { name: "audit", title: t`Audit`, key: "a", all: pageOf("audit"), live: true },
+  { name: "audit", title: t`Audit`, key: "a", all: pageWithTexts("audit", "audit"), live: true },
 ];
 const sections = () =>
   SECTIONS.filter(

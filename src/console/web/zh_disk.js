@@ -13,4 +13,5 @@ export default {
   "The log has {0}. Of that, {1} is metadata or is not counted.":
     "日志共 {0}，其中 {1} 是元数据或未被统计。",
   "This broker does not count its bytes by topic.": "此 Broker 不按主题统计字节数。",
+  User: "用户",
 };

@@ -25,4 +25,5 @@ export default {
     "这些队列将恢复到 {0} 之前的位点，其他队列不变。",
   "Restored queues: {0}. The newest row takes this undo back.":
     "已恢复 {0} 个队列。最新的一行可取消此次撤销。",
+  Undo: "撤销",
 };

@@ -83,4 +83,6 @@ export default {
   "These are the users with which clients and tools sign their requests to the brokers. They cannot log in to the Console, whose logins are made with mqconsole --add-user.":
     "这些是客户端和工具向 Broker 签名请求所用的用户。它们不能登录控制台；控制台的登录用 mqconsole --add-user 创建。",
   Password: "密码",
+  "This Console": "本控制台",
+  User: "用户",
 };

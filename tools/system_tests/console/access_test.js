@@ -126,7 +126,7 @@ journey(
     await press(page, "Edit");
     await submit(page, "Save", { retryMaxTimes: "5" });
     await follow(page, "Audit");
-    await sees(page.locator("tbody tr", { hasText: "ann" }), '"retryMaxTimes":5');
+    await sees(page.locator("tbody tr", { hasText: "ann" }), /^retryMaxTimes\s*5$/);
     await press(page, "Log out");
     await page.getByLabel("Password").waitFor();
     assert.equal(await page.getByLabel("Password").inputValue(), "");

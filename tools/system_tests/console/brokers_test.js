@@ -71,6 +71,7 @@ journey("the audit shows a change by mqadmin with its old value, also in Chinese
   await until(async () => (await server.api("audit?source=servers&q=Scripted")).total === 2);
   const page = await open(server, "audit?q=Scripted");
   const newest = page.locator("tbody tr").first();
+  await sees(newest, "Created or changed the topic Scripted.");
   await sees(newest, "UPDATE_AND_CREATE_TOPIC");
   assert.match(await newest.innerText(), /Unsigned.*readQueueNums\s+3\s.*readQueueNums\s+7\s/s);
   await inspectInAllLooks(page, "audit-of-servers");

@@ -291,3 +291,13 @@ journey("a resend that another page has made already is not called done", async 
   await submit(page, "Resend");
   await sees(page, "Nothing was resent, because this dead letter is no longer open.");
 });
+
+journey("a row of the audit is a sentence, without JSON or encoded names", async (open) => {
+  const places = ["broker-a/%25DLQ%25billing/0/0"];
+  await server.api("groups/billing/marks", "PUT", { places, mark: "dismissed" });
+  const page = await open(server, "audit?source=console");
+  const newest = page.locator("tbody tr").first();
+  await sees(newest, "Marked dead letters of the consumer group billing.");
+  await sees(newest, "broker-a/%DLQ%billing/0/0");
+  assert.doesNotMatch(await page.locator("tbody").innerText(), /[{}]|%25/);
+});

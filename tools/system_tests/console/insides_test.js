@@ -263,7 +263,7 @@ journey("row 11: the header chooses among clusters, and the browser remembers", 
   await submit(page, "Send", { Body: "hello" });
   assert.deepEqual([await other.end("Trials", 0), await other.end("Trials", 1)].sort(), ["0", "1"]);
   await visit(page, "audit");
-  await sees(page, "测试 & co: Trials");
+  await sees(page, "测试 & co: message.send");
   await page.goto(`${both.url}?cluster=gone#/topics`);
   await sees(page.getByRole("alert"), "there is no cluster gone");
   await fill(page, { Cluster: "prod" });

@@ -66,7 +66,7 @@ journey("a cluster is switched, taken over, and gets back what its old home had"
   await sees(page, /^\d,000,000,\d{3}$/);
   assert.deepEqual(await inspect(page, "terms"), []);
   await visit(page, "audit?q=site.");
-  await row(page, /^site\.takeover/)
+  await row(page, /^Let the site east take over the cluster DefaultCluster/)
     .first()
     .waitFor();
 

@@ -13,7 +13,7 @@ export const files = readdirSync(PAGES, { recursive: true, withFileTypes: true }
 // The file of translations that is loaded with a file of the pages.
 export function translationsOf(file) {
   const own =
-    /^\/(?:pages\/)?(run|user|scaling|proxies|recover|sites|login|alerts|disk|differences)/;
+    /^\/(?:pages\/)?(run|user|scaling|proxies|recover|sites|login|audit|alerts|disk|differences)/;
   const name = file.slice(PAGES.length).match(own)?.[1];
   return name ? `zh_${name === "user" ? "users" : name}.js` : "zh.js";
 }

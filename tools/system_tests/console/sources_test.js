@@ -165,6 +165,18 @@ test("row 50: Chinese has each text with its values, and no other", async () => 
   }
 });
 
+test("the audit has a sentence for each action of the API", () => {
+  const sentences = readFileSync(`${PAGES}/pages/audit_words.js`, "utf8");
+  const actions = literalsOf("routes.cc").filter((text) =>
+    /^(?!openapi)[a-z]+\.[a-z]+$/.test(text),
+  );
+  assert.ok(actions.length > 30);
+  assert.deepEqual(
+    actions.filter((action) => !sentences.includes(`"${action}":`)),
+    [],
+  );
+});
+
 test("no file makes markup or code of a string", () => {
   const risky =
     /innerHTML|outerHTML|insertAdjacentHTML|document\.write|DOMParser|\beval\(|new Function/;

@@ -9,17 +9,19 @@ import { h } from "../dom.js";
 import { time } from "../format.js";
 import { route } from "../router.js";
 import { t, told } from "../words.js";
+import { linesOf, sentenceOf } from "./audit_words.js";
 import { confirmation, dangersOf } from "./settings.js";
 
-const json = (value) => value != null && h("code", JSON.stringify(value));
+const MOST_LINES = 4;
 
-// A server reports its values as texts, each under a name.
-const values = (row, side) =>
-  row.server
-    ? Object.entries(row[side] ?? {}).map(([name, text]) =>
-        h("div", h("small", name), h("code", text)),
-      )
-    : json(row[side]);
+function values(value) {
+  const lines = linesOf(value).map(([name, text]) => h("div", h("small", name), h("code", text)));
+  const more = lines.slice(MOST_LINES);
+  return [
+    lines.slice(0, MOST_LINES),
+    more.length > 0 && h("details", h("summary.dim", t`And ${more.length} more.`), more),
+  ];
+}
 
 const user = (row) => [
   row.server && !row.user ? t`Unsigned` : row.user,
@@ -46,7 +48,7 @@ async function undo({ subject, before }) {
     danger,
     submit: t`Apply`,
     view: () => [
-      Object.entries(before).map(([name, set]) => h("p", h("b", name), " ", json(set))),
+      Object.entries(before).map(([name, set]) => h("", h("b", name), values(set))),
       notices,
     ],
     request: () => requests.every(([, , body]) => body.servers.length) && requests[0],
@@ -66,14 +68,14 @@ const COLUMNS = [
   [
     t`Event`,
     (row) => [
-      row.action,
-      h("small", row.cluster && `${row.cluster}: `, row.subject),
+      sentenceOf(row),
+      h("small", row.cluster && `${row.cluster}: `, row.action),
       row.server && h("small", row.server),
     ],
-    "cut",
+    "prose",
   ],
-  [t`Before`, (row) => values(row, "before"), "prose"],
-  [t`After`, (row) => values(row, "after"), "prose"],
+  [t`Before`, (row) => values(row.before), "prose"],
+  [t`After`, (row) => values(row.after), "prose"],
   [
     t`State`,
     (row) => [
