@@ -14,4 +14,8 @@ export default {
     "日志共 {0}，其中 {1} 是元数据或未被统计。",
   "This broker does not count its bytes by topic.": "此 Broker 不按主题统计字节数。",
   User: "用户",
+  "Set a limit": "设置限额",
+  "The whole replica group {0} refuses sends beyond this limit. The setting is storedByteLimits.":
+    "整个副本组 {0} 将拒绝超出此限额的发送。对应配置为 storedByteLimits。",
+  "For example 20GiB. Leave it empty to remove this limit.": "例如 20GiB。留空则删除此限额。",
 };

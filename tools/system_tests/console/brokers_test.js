@@ -260,3 +260,15 @@ journey("a broker's page has charts of bytes, send latency, CPU and memory", asy
   await sees(card(page, "Memory"), /^Resident [\d.]+ MiB$/);
   await inspectInAllLooks(page, "broker_load");
 });
+
+journey("the Disk tab follows the log, and sets one limit among others", async (open) => {
+  await server.api("config/brokers", "PATCH", { set: { storedByteLimits: "User:*=5GiB" } });
+  const page = await open(server, "brokers/broker-a/disk");
+  await row(page, "Orders").waitFor();
+  await client.createTopic("Growing");
+  await client.send("Growing", "first");
+  await press(row(page, "Growing"), "Set a limit");
+  await submit(page, "Save", { Limit: "2 GiB" });
+  await row(page, "Growing", "2 GiB").waitFor();
+  assert.equal(await valueOf("storedByteLimits"), "User:*=5GiB,Topic:Growing=2GiB");
+});

@@ -1,5 +1,5 @@
 // The list of brokers, and one broker.
-import { ask, get, session } from "../api.js";
+import { get, session } from "../api.js";
 import { bytesCard, chartCard, history, trafficCard } from "../components/chart.js";
 import { BROKER_COLUMNS, brokerBadge, CLIENT_COLUMNS } from "../components/columns.js";
 import { action, adminAction, form } from "../components/form.js";
@@ -95,7 +95,7 @@ function load(past) {
 }
 
 async function producers(address) {
-  const { items } = await ask(["brokers", address, "producers"]);
+  const { items } = await get(["brokers", address, "producers"]);
   return h(
     ".card",
     table(t`Producers`, items, [
@@ -182,7 +182,7 @@ export async function broker({ path: [, given] }) {
         t`Disk`,
         async () => {
           await learn("./zh_disk.js");
-          return (await import("./disk_usage.js")).diskUsage(address, shown.status);
+          return (await import("./disk_usage.js")).diskUsage(shown);
         },
       ],
       store: live && [t`Store`, async () => (await import("./store.js")).store(address)],
