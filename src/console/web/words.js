@@ -44,11 +44,22 @@ function valuesIn(text, [first, ...others]) {
 
 const filled = (format, valueOf) => format.replace(/{(\d)}/g, (_, i) => valueOf(i));
 
+// A format of one word, such as "{0} at {1}", would also fit any sentence that has this word.
+const fitsNames = (parts, values) =>
+  parts.join("").trim().includes(" ") || !values.some((value) => value.includes(" "));
+
 // The text or the remedy of a finding, which the Console sends in English, in the user's language.
+// A value may be a list with semicolons. What is not known stays in English.
 export function inWords(text, depth = 0) {
+  if (depth === 1 && text.includes("; "))
+    return text
+      .split("; ")
+      .map((item) => inWords(item, depth))
+      .join("; ");
   for (const [parts, translation] of text && depth < 2 ? findings : []) {
     const values = valuesIn(text, parts);
-    if (values) return filled(translation, (i) => inWords(values[i], depth + 1));
+    if (values && fitsNames(parts, values))
+      return filled(translation, (i) => inWords(values[i], depth + 1));
   }
   return text;
 }

@@ -237,4 +237,6 @@ export default {
   "{0} runs, but refuses the Console: {1}.": "{0} 在运行，但拒绝控制台：{1}。",
   "Start the Console with a user that the servers accept, in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.":
     "请在 ROCKETMQ_ACCESS_KEY 和 ROCKETMQ_SECRET_KEY 中设置服务器接受的用户。",
+  "the member at {0} has cut acknowledged records from its log, and has saved them. List them with mqadmin listRecoverable, and deliver or discard them with mqadmin recoverMessages":
+    "成员 {0} 从日志中截去了已确认的记录，并已保存",
 };
