@@ -304,3 +304,12 @@ journey("the login and the Users page tell the two kinds of users apart", async 
   await logIn(page, "ada");
   await sees(page, "They cannot log in to the Console");
 });
+
+journey("an admin's header is one line at 1280 px", async (open) => {
+  const page = await open(guarded, "", { viewport: { width: 1280, height: 720 } });
+  await logIn(page, "ada");
+  await page.getByRole("button", { name: "Log out" }).waitFor();
+  assert.ok((await page.getByRole("banner").boundingBox()).height < 60);
+  const overflow = (tabs) => tabs.scrollWidth - tabs.clientWidth;
+  assert.equal(await page.locator(".top .tabs").evaluate(overflow), 0);
+});

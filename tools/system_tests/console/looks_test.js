@@ -213,3 +213,11 @@ journey("row 53: times are local, UTC or relative", async (open) => {
   await visit(page, "topics");
   await row(page, "Orders", / ago$/).waitFor();
 });
+
+journey("a dialog's table needs no scrolling on a narrow screen", async (open) => {
+  const page = await open(server, "settings?q=storedByteLimits", LOOKS.narrow);
+  await fill(page, { storedByteLimits: "Topic:Orders=20GiB,User:shop=100GiB" });
+  await press(page, "Review");
+  const overflow = (table) => table.scrollWidth - table.clientWidth;
+  assert.equal(await dialog(page).locator(".scroll").evaluate(overflow), 0);
+});

@@ -53,6 +53,12 @@ journey("a cluster is switched, taken over, and gets back what its old home had"
   assert.ok(await dialog(page).getByRole("button", { name: "Take over" }).isDisabled());
   await fill(dialog(page), { "Type the site to accept the loss": "east" });
   assert.deepEqual(await inspect(page, "takeover"), []);
+  await page.setViewportSize({ width: 390, height: 740 });
+  const loss = await dialog(page)
+    .getByRole("cell", { name: /^about \d+$/ })
+    .boundingBox();
+  assert.ok(loss.x + loss.width <= 390);
+  await page.setViewportSize({ width: 1360, height: 860 });
   await submit(page, "Take over");
   await row(page, east.address, "Voter", "Leads").waitFor();
 

@@ -37,7 +37,7 @@ export const bodyRow = (columns, row, attributes) =>
   h(
     "tr",
     { key: row.place ?? row.clientId ?? row.address ?? row.name ?? row.key, ...attributes },
-    columns.map(([, cell, look]) => h("td", { class: look }, cell(row))),
+    columns.map(([title, cell, look]) => h("td", { class: look, "data-title": title }, cell(row))),
   );
 
 // With `sort`, the titles are links that change it in the address.
