@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { dialog, fill, follow, journey, press, row, sees, visit } from "./browser.js";
 import { inspect, LOOKS } from "./inspection.js";
 import { openShop } from "./shop.js";
+import { PAGES as SOURCES } from "./sources.js";
 
 const { client, server, orders } = await openShop(5);
 await client.traceConsumption("shipping", orders[1], 40, true);
@@ -220,4 +221,18 @@ journey("a dialog's table needs no scrolling on a narrow screen", async (open) =
   await press(page, "Review");
   const overflow = (table) => table.scrollWidth - table.clientWidth;
   assert.equal(await dialog(page).locator(".scroll").evaluate(overflow), 0);
+});
+
+journey("the meanings of settings are Chinese, and the filter searches them", async (open) => {
+  const page = await open(server, "settings?q=是否已被消费", { locale: "zh-CN" });
+  await row(page, /^fileReservedTime CommitLog 文件/).waitFor();
+
+  const { default: chinese } = await import(`${SOURCES}/zh_meanings.js`);
+  const configs = await Promise.all(
+    ["brokers", "nameservers"].map((of) => server.api(`config/${of}`)),
+  );
+  const english = configs.flatMap(({ keys }) =>
+    keys.flatMap((key) => [key.meaning, key.unsupported]),
+  );
+  assert.deepEqual(Object.keys(chinese).sort(), [...new Set(english)].filter(Boolean).sort());
 });

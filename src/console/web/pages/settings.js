@@ -17,7 +17,7 @@ import {
 import { plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { redraw, route } from "../router.js";
-import { t, told } from "../words.js";
+import { language, t, told } from "../words.js";
 
 const EFFECTS = {
   live: [t`At once`, "good"],
@@ -38,11 +38,20 @@ function range({ type, min, max }) {
   return [type, limit("≥", min), limit("≤", max)].filter(Boolean).join(", ");
 }
 
+// The translations of the meanings are large, so the page does not wait for them.
+let meanings = {};
+if (language === "zh")
+  import("../zh_meanings.js").then((file) => {
+    meanings = file.default;
+    redraw();
+  }, reportError);
+
 // Servers explain their keys in English, and Apache's not at all.
 function explanation({ meaning, unsupported }) {
-  const english = (text) => h("span", { lang: "en" }, text);
-  if (unsupported) return h("small", t`Only the default is accepted:`, " ", english(unsupported));
-  return meaning && h("small", english(meaning));
+  const translated = (text) => meanings[text] ?? h("span", { lang: "en" }, text);
+  if (unsupported)
+    return h("small", t`Only the default is accepted:`, " ", translated(unsupported));
+  return meaning && h("small", translated(meaning));
 }
 
 // The value that all servers have, if there is one.
@@ -194,7 +203,7 @@ async function keysOf(kind) {
   }[show];
   const matches = matcher();
   const shown = config.keys.filter(
-    (key) => matches(key.name, key.meaning) && (!isWanted || isWanted(key)),
+    (key) => matches(key.name, key.meaning, meanings[key.meaning]) && (!isWanted || isWanted(key)),
   );
   const effective = shown.filter((key) => key.effect !== "none");
   const ineffective = shown.filter((key) => key.effect === "none");
