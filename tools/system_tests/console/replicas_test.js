@@ -79,3 +79,71 @@ journey("row 7: a DLedger group shows its new leader, in a later term", async (o
   await sees(card(page, "Map"), /1 of 2 replicas in sync/);
   await inspectInAllLooks(page, "map");
 });
+
+journey(
+  "a reset of a running consumer at two replica groups is undone after a failover",
+  async (open) => {
+    const ports = [0, 1, 2].map(cluster.nextPort);
+    const dLegerPeers = ports.map((port, i) => `n${i}-127.0.0.1:${port + 1}`).join(";");
+    const members = ports.map((port, i) =>
+      cluster.launchBroker(
+        { brokerName: "three", enableDLegerCommitLog: true, dLegerPeers, dLegerSelfId: `n${i}` },
+        port,
+      ),
+    );
+    const single = await cluster.startBroker({ brokerName: "one" });
+    const leaderWith = (replicas) =>
+      until(async () => {
+        const { items } = await server.api("brokers?q=three");
+        const leader = items.find(
+          ({ up, role, replicasInSync }) => up && role === "leader" && replicasInSync === replicas,
+        );
+        return members.find(({ address }) => address === leader?.address);
+      });
+    const leader = await leaderWith(2);
+    const clients = await Promise.all(
+      [leader, single].map(({ address }) => cluster.client(address)),
+    );
+    const sendToBoth = (name) =>
+      Promise.all(clients.map((client) => client.sendMany("Twice", 2, () => [name])));
+    for (const client of clients) await client.createTopic("Twice");
+    await sendToBoth("before-reset");
+    await until(async () => (await server.api("topics/Twice")).messages === 4);
+    const consumer = cluster.run(
+      "push_consumer",
+      "--namesrv",
+      cluster.nameServer,
+      "--topic",
+      "Twice",
+      "--group",
+      "reader",
+    );
+    // Returns when it has got messages of this name so often, and has committed all offsets.
+    const consumed = (name, times) =>
+      until(
+        async () =>
+          consumer.output().split(name).length > times &&
+          (await server.api("groups/reader")).lag === 0,
+        60,
+      );
+    await consumed("before-reset", 4);
+
+    const page = await open(server, "groups/reader");
+    await press(page, "Reset offsets");
+    await submit(page, "Reset offsets", { "Move to": "earliest" });
+    await sendToBoth("after-reset");
+    await consumed("before-reset", 8);
+    await consumed("after-reset", 4);
+    await leader.process.end();
+    await leaderWith(1);
+
+    await visit(page, "recover?q=reader");
+    await sees(page, "1–2 of 2");
+    for (const name of ["one", "three"]) {
+      await press(row(page, name), "Undo");
+      await submit(page, "Undo");
+    }
+    await consumed("after-reset", 8);
+    assert.equal(consumer.output().match(/before-reset/g).length, 8);
+  },
+);
