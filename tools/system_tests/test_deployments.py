@@ -3,6 +3,7 @@
 A load is a consumer group with a topic of the same name. An instance of the application is a Java
 process and a Go process, which have one member of each load, at the clients' default settings.
 Two old instances are replaced by two new ones, while messages with the tags A and B keep coming.
+A rollback replaces the first new instance by an old one again.
 
 A process gets its instance's name, and an argument "KIND;GROUP;TOPIC;FILTER[;TOPIC;FILTER]" for
 each load. It shuts down when its input ends. All processes append lines "GROUP INSTANCE WORD
@@ -63,13 +64,6 @@ class Load:
     def selects(self, instance: str, number: int) -> bool:
         topic, _, tag = self.place(number)
         return tag in self.subscriptions(instance).get(topic, "")
-
-    def may_wait(self, number: int) -> bool:
-        """Whether a message may wait until the old members have left."""
-        if self.kind == "orderly":
-            return True
-        # A broker can't push to a pull consumer, and no member reads some queues of a new topic.
-        return (self.kind == "lite" or ADDED in self.new) and not self.selects("old", number)
 
     def argument(self, instance: str) -> str:
         words = [self.kind, self.name]
@@ -243,20 +237,19 @@ class Deployment:
         return f"lacks {len(missing)} of {len(numbers)} messages, tagged {tags}: {missing[:12]}"
 
     def await_flow(self, what: str) -> None:
-        """Old and new members work side by side, and all that need not wait arrives."""
+        """Old and new members work side by side, and only ordered queues may wait."""
         first = self.sender.next
         wait_for("a round of sends", lambda: all(
             sum(number >= first for number in acked) >= ROUND
             for acked in self.sender.acked.values()), DEADLINE, pause=0.1)
-        wanted = {load.name: [number for number in self.due(load) if not load.may_wait(number)]
-                  for load in self.loads}
+        wanted = {load.name: self.due(load) for load in self.loads if load.kind != "orderly"}
 
         def fault_of(load: Load) -> str:
             idle = set(self.running) - {event.instance for event in self.events[load.name]
                                         if event.number >= first}
             if idle and load.kind in ("push", "lite", "relayed"):  # Each member has a queue.
                 return f"gives nothing to {sorted(idle)}"
-            return self.lacks(load, wanted[load.name])
+            return self.lacks(load, wanted.get(load.name, []))
         self.await_loads(what, fault_of)
 
 
@@ -332,10 +325,12 @@ def deployment(loads: list[Load], group: Group, dledger: list[Member],
 @pytest.mark.clients(JAVA, "go")
 @pytest.mark.own_network
 @pytest.mark.seconds(80)
-@pytest.mark.parametrize("loads", [pytest.param(USUAL, id="usual"),
-                                   pytest.param(OTHERS, id="others", marks=pytest.mark.named)])
+@pytest.mark.parametrize(("loads", "rolls_back"), [
+    pytest.param(USUAL, False, id="usual"),
+    pytest.param(USUAL, True, id="rollback", marks=pytest.mark.named),
+    pytest.param(OTHERS, False, id="others", marks=pytest.mark.named)])
 def test_every_message_reaches_a_member_that_selects_it(
-        loads: list[Load], group: Group, deployment: Deployment) -> None:
+        loads: list[Load], rolls_back: bool, group: Group, deployment: Deployment) -> None:
     deployment.start("old1", "old2")
     deployment.sender.thread.start()
     deployment.start("new1")
@@ -350,9 +345,9 @@ def test_every_message_reaches_a_member_that_selects_it(
     leader.start()
     deployment.await_flow("after the failover")
 
-    deployment.start("new2")
-    deployment.stop("old2")
-    deployment.await_flow("with the new members")
+    deployment.start("old3" if rolls_back else "new2")
+    deployment.stop("new1" if rolls_back else "old2")
+    deployment.await_flow("with one release")
     deployment.sender.stop()
     deployment.await_loads("in the end", lambda load: deployment.lacks(load, deployment.due(load)))
     for load in loads:
