@@ -22,8 +22,8 @@ constexpr MessageOutcome kRolledBackTransaction{
     "rolled_back", "Its transaction was rolled back. No consumer gets it."};
 constexpr MessageOutcome kGivenUpTransaction{
     "given_up",
-    "No producer ended its transaction, and the broker gave up checking. It is in "
-    "TRANS_CHECK_MAX_TIME_TOPIC, where it can be checked again."};
+    "No producer has ended its transaction, so the broker set it aside in "
+    "TRANS_CHECK_MAX_TIME_TOPIC. By default it is still checked."};
 constexpr MessageOutcome kUnknownTransaction{
     "unknown", "The broker does not tell whether its transaction is open."};
 constexpr MessageOutcome kEndedTransaction{

@@ -337,8 +337,8 @@ export default {
     "其事务尚未结束：还没有生产者提交或回滚。",
   "Its transaction was committed.": "其事务已提交。",
   "Its transaction was rolled back. No consumer gets it.": "其事务已回滚，消费者不会收到它。",
-  "No producer ended its transaction, and the broker gave up checking. It is in TRANS_CHECK_MAX_TIME_TOPIC, where it can be checked again.":
-    "没有生产者结束其事务，Broker 已放弃回查。它在 TRANS_CHECK_MAX_TIME_TOPIC 中，可在那里再次回查。",
+  "No producer has ended its transaction, so the broker set it aside in TRANS_CHECK_MAX_TIME_TOPIC. By default it is still checked.":
+    "没有生产者结束其事务，Broker 已将它移入 TRANS_CHECK_MAX_TIME_TOPIC。默认仍会继续回查。",
   "The broker does not tell whether its transaction is open.":
     "无法从 Broker 得知其事务是否已结束。",
   "Its transaction has ended, but the broker's index does not tell how.":

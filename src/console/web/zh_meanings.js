@@ -4,8 +4,8 @@ export default {
     "即使已确认的消息丢失或无法投递，也允许 Broker 启动。之后 Broker 会在配置文件中把它改回 false。",
   "Logs the requests that access control would refuse, but still serves them.":
     "记录访问控制本会拒绝的请求，但仍然处理它们。",
-  "A message is recent, and assumed to be in the page cache, while the CommitLog written after it is smaller than this share of the machine's memory.":
-    "只要消息之后写入的 CommitLog 小于机器内存的这一比例，该消息就算新近消息，并假定在页缓存中。",
+  "A message is recent, and assumed to be in the page cache, while the CommitLog written after it is smaller than this share of the machine's memory. With 0, a new consumer group that asks for the last offset gets no earlier message.":
+    "只要消息之后写入的 CommitLog 小于机器内存的这一比例，该消息就算新近消息，并假定在页缓存中。设为 0 时，从最新位点开始的新消费组不会收到更早的消息。",
   "Reads users and permissions from plain_acl.yml and conf/acl (ACL 1.0), and turns on authentication and authorization.":
     "从 plain_acl.yml 和 conf/acl（ACL 1.0）读取用户和权限，并开启认证和授权。",
   "This broker copies the log, but never joins the in-sync set and never leads.":
@@ -203,8 +203,6 @@ export default {
   "The broker's memory budget, at least 128 MiB. Small sends, held pulls and pops, unread responses and hotTailSize may each use an eighth of it, and large requests a quarter. 0 means half of the memory that the machine, its cgroup, ulimit -v and ulimit -d allow.":
     "Broker 的内存预算，至少 128 MiB。小的发送、挂起的拉取和 POP、未读取的响应以及 hotTailSize 各可使用八分之一，大请求可使用四分之一。0 表示机器、cgroup、ulimit -v 和 ulimit -d 所允许内存的一半。",
   "The largest message body, or batch, that the broker accepts.": "Broker 接受的最大消息体或批次。",
-  "The most messages that may wait for another member of a pulling consumer group. One queue may have a tenth of them. Further ones become dead letters. Each takes about 50 bytes of memory.":
-    "在拉取式消费组中等待其他成员的消息数上限。单个队列最多占十分之一。超出的成为死信。每条约占 50 字节内存。",
   "The most pops that may wait for new messages at the same time. Further ones get POLLING_FULL.":
     "同时等待新消息的 POP 请求数上限。超出的得到 POLLING_FULL。",
   "The most data that one pull returns from old messages.": "一次拉取返回的旧消息的数据量上限。",
@@ -325,8 +323,8 @@ export default {
     "创建 msgTraceTopicName 指定的主题。RMQ_SYS_TRACE_TOPIC 始终存在。",
   "How often the broker asks producers about open transactions.":
     "Broker 多久向生产者回查一次未决事务。",
-  "After this many checks without an outcome, the transaction's message moves to TRANS_CHECK_MAX_TIME_TOPIC and is not delivered.":
-    "回查这么多次仍无结果后，事务消息移入 TRANS_CHECK_MAX_TIME_TOPIC，不再投递。",
+  "After this many checks without an outcome, the transaction's message moves to TRANS_CHECK_MAX_TIME_TOPIC, where it is not checked again and expires. With -1 it moves there after 15 checks, but is kept and checked at growing intervals until the transaction ends.":
+    "回查这么多次仍无结果后，事务消息移入 TRANS_CHECK_MAX_TIME_TOPIC，不再回查，到期后删除。设为 -1 时，消息在回查 15 次后移入该主题，但会保留，并以递增的间隔继续回查，直到事务结束。",
   "How long the broker collects finished transactions before it records them together in one internal message (an op message).":
     "Broker 收集已结束的事务多久，再把它们一起记入一条内部消息（op 消息）。",
   "The size at which an op message is written without waiting for transactionOpBatchInterval.":
