@@ -723,7 +723,7 @@ class MixedReader : public TestClient {
   std::set<std::string> received_;
 };
 
-// REQUIRES: `broker` has started less than subscriptionGraceMillis ago (MEMBERS-3).
+// CURSOR-9. REQUIRES: `broker` has started less than subscriptionGraceMillis ago (MEMBERS-3).
 void ExpectOwedMessagesToArrive(Context& ctx, sim::Simulation& sim, const TestBroker& broker) {
   // The old member has lived through the upgrade, and repeats its commit. A broker that had
   // forgotten the owed messages would now skip them.

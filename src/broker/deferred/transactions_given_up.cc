@@ -140,7 +140,7 @@ Answer Transactions::Resume(Context& ctx, Request& request) {
 
 // BROKER-88.
 std::optional<QueueOffset> Transactions::DismissedUntil() const {
-  return offsets_.Find(wire::kTransGroup, wire::kTransCheckMaxTimeTopic, 0);
+  return offsets_.OffsetOf(wire::kTransGroup, wire::kTransCheckMaxTimeTopic, 0);
 }
 
 // Returns the begin and the end of the offsets whose transactions are checked unless they have

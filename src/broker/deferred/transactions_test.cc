@@ -184,7 +184,7 @@ SIM_TEST(Transactions, AreCheckedWithTheirProducers) {
   Prepare(client, broker, "patient", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "60"));
   ctx.SleepFor(milliseconds(2900)).value();
   EXPECT_EQ(client.asked(RequestCode::kCheckTransactionState), 0U);
-  ctx.SleepFor(milliseconds(1100)).value();
+  ctx.SleepFor(milliseconds(1200)).value();  // The next round may be a whole interval away.
   ASSERT_EQ(client.asked(RequestCode::kCheckTransactionState), 1U);
   const RemotingCommand& question = client.asked().back();
   const auto header =
