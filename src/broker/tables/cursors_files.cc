@@ -29,7 +29,7 @@ void AppendEntry(std::optional<std::vector<Entry>>& entries, Entry entry) {
 const Cursor& Cursors::AsLogged(std::string_view key, int32_t id, const Cursor& live) const {
   const QueueView queue(key, id);
   const auto logged = logged_.find(queue);
-  if (logged == logged_.end()) return live;
+  if (logged == logged_.end()) return live;  // NOLINT: it is a row of the table, no temporary.
   RMQ_SIM_ASSERT(logged->second.in_backlog > 0 || unlogged_.contains(queue) ||
                  in_flight_.contains(queue) || logged->second.cursor.StandsAs(live));
   return logged->second.cursor;
