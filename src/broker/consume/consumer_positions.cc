@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "broker/tables/backlog.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -171,15 +172,15 @@ std::optional<ConsumerPositions::Move> ConsumerPositions::AdmitAtCursor(const Qu
   // CURSOR-4. A consumer that was left to choose may have chosen a later end of the queue.
   if (cursor.state() == Cursor::State::kProvisional) {
     const QueueOffset start = std::min(from, at_least_min(cursor.offset()));
-    const bool has_chosen = notes.is_told;
-    // A tool may only look at messages under the consumer group's name.
-    const bool is_member = clients_.FindMemberOver(reader.group, reader.connection) != nullptr;
-    if (from.value < 0 || (!has_chosen && !is_member)) return std::nullopt;
+    // Any other reader may be a tool, or have unfinished messages before `from`.
+    const bool is_at_young_start =
+        from.value == 0 &&
+        StartAtLast(self_.config, at_least_min(0), QueueOffset{cursor.offset()}) == from;
+    if (from.value < 0 || (!notes.is_told && !is_at_young_start)) return std::nullopt;
     notes.end_at_start = INT64_MAX;
     cursors_.Commit(reader.group, reader.topic, reader.queue_id, start);
-    RMQ_SOMETIMES("broker: a new consumer goes back to its subscription",
-                  has_chosen && start < from);
-    if (has_chosen && start < from) return Move{start, "SUBSCRIBED_EARLIER"};
+    RMQ_SOMETIMES("broker: a new consumer goes back to its subscription", start < from);
+    if (start < from) return Move{start, "SUBSCRIBED_EARLIER"};
     return std::nullopt;
   }
   if (IsFromBeforeTheStart(reader, &cursor, from.value)) {

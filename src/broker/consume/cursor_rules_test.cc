@@ -71,6 +71,28 @@ SIM_TEST(NewConsumerGroup, HasAStartThatNobodyTakesForACommit) {
   EXPECT_EQ(desk.Start(), 1);
 }
 
+// CURSOR-4: a consumer that is assigned its queues sends no heartbeat.
+SIM_TEST(NewConsumerGroup, WithoutMembersKeepsTheStartThatItHasPulled) {
+  CursorDesk desk(ctx, sim, {});
+  desk.Put("a");
+  ASSERT_EQ(desk.PullAt(1).response_code(), ResponseCode::kPullNotFound);  // It makes the group.
+  EXPECT_EQ(desk.Start(), 0);
+  EXPECT_THAT(BodiesOf(desk.PullAt(0)), ElementsAre("a"));
+  desk.Ask(ConfigRequest("accessMessageInMemoryMaxRatio=0"));
+  EXPECT_EQ(desk.Start(), 0);
+}
+
+// CURSOR-4.
+SIM_TEST(NewConsumerGroup, ThatPullsBeforeItsHeartbeatCommitsNothingByPulling) {
+  CursorDesk desk(ctx, sim, {});
+  desk.Put("a");
+  EXPECT_THAT(BodiesOf(desk.PullAt(0)), ElementsAre("a"));
+  desk.Join();
+  desk.Wait(seconds(1));
+  ASSERT_EQ(desk.PullAt(1).response_code(), ResponseCode::kPullNotFound);
+  EXPECT_EQ(desk.Start(), 0);
+}
+
 // CURSOR-4.
 SIM_TEST(NewConsumerGroup, ChoosesItsTimeAlsoInAYoungQueue) {
   CursorDesk desk(ctx, sim, {});

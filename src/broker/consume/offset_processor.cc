@@ -75,9 +75,10 @@ Answer OffsetProcessor::AnswerOffset(const Request& request,
                           member->consume_type != wire::ConsumeType::kActively &&
                           member->consume_from_where == wire::ConsumeFromWhere::kLastOffset;
   const bool is_young = start.at.value == 0;
-  if (member == nullptr || cursor == nullptr ? is_young : wants_last) return answer(start.at.value);
-  if (cursor != nullptr) cursor->notes().is_told = true;
-  return RefuseAsNewGroup(request);
+  if ((member == nullptr || cursor == nullptr) && is_young) return answer(0);
+  if (cursor == nullptr) return RefuseAsNewGroup(request);
+  cursor->notes().is_told = true;
+  return wants_last ? answer(start.at.value) : RefuseAsNewGroup(request);
 }
 
 Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
