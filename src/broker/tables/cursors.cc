@@ -323,7 +323,7 @@ void Cursors::MoveTo(std::string_view group, std::string_view topic, int32_t que
   const QueueKey queue(OffsetKey(topic, group), queue_id);
   if (!NeedsBacklog(queue.first, queue_id)) return Commit(group, topic, queue_id, offset);
   const Cursor* cursor = Find(queue.first, queue_id);
-  // POP-15: messages behind the new offset keep their leases.
+  // CURSOR-1: messages behind the new offset keep their leases.
   if (cursor != nullptr && cursor->shares() == nullptr && offset.value >= cursor->offset()) {
     return Commit(group, topic, queue_id, offset);
   }
