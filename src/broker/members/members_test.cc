@@ -255,6 +255,22 @@ SIM_TEST(DifferingMembers, OneThatChangesItsSetGetsWhatItHasPassed) {
   EXPECT_THAT(desk.old.PullRetries(), ElementsAre("B1"));
 }
 
+// MEMBERS-9, seed 9130000007. The member has the offset of the set that it has left.
+SIM_TEST(DifferingMembers, OneThatFoundsASetBeforeItsFirstPullGetsWhatThatSetTakesOver) {
+  Rollout desk(ctx, sim);
+  desk.fresh.Subscribe("B");
+  desk.PutAll({"A0", "B1"});
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B1"));
+  desk.fresh.Commit();
+  desk.old.Unregister();
+  TestMember late(desk, sim, "late");
+  late.Subscribe("B");
+  late.TakeQueue();
+  late.Subscribe("A || B");
+  EXPECT_THAT(late.Pull(), IsEmpty());
+  EXPECT_THAT(late.PullRetries(), testing::Contains("A0"));
+}
+
 // MEMBERS-7, BROKER-ADMIN-15.
 SIM_TEST(DifferingMembers, AllFollowAReset) {
   Rollout desk(ctx, sim);

@@ -182,6 +182,8 @@ void SharedQueues::Update(const Queue& queue, Shares shares) {
   for (Share& known : KnownShares(queue)) {
     if (shares.Find(known.set) != nullptr) continue;
     shares.Join(known.set, std::move(known.filters), has_no_members);
+    // The new set takes over messages that a reader may have passed for another set.
+    ActivityOf(queue).trusted_until = -1;
   }
   if (shares.Find(kWholeGroup) != nullptr) return;
   const std::vector<int64_t> order = WantedOrder(queue, shares);
