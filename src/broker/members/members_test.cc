@@ -588,6 +588,24 @@ SIM_TEST(PoppingMembers, GoOnBehindAMessageWhoseFilterIsGone) {
   EXPECT_EQ(Dropped(desk.client, desk.broker), (DropCounts{{"no_member_selects", 1}}));
 }
 
+// POP-19.
+SIM_TEST(PoppingMembers, GoOnInALightQueueBehindAMessageWhoseFilterIsGone) {
+  Rollout desk(ctx, sim, {{"enableLmq", "true"}, {"enableMultiDispatch", "true"}});
+  const std::string light = "%LMQ%a";
+  desk.PutAll({"B0", "A1"},
+              Property("__SHARDINGKEY", "x") + Property("INNER_MULTI_DISPATCH", light));
+  const auto pop = [&](const std::string& filter) {
+    desk.old.Subscribe(filter, light);
+    return desk.PopBodies({.topic = light, .max_msg_nums = 1, .exp = filter, .order = true});
+  };
+  EXPECT_THAT(pop("A || B"), ElementsAre("B0"));
+  desk.Wait(seconds(11));
+  EXPECT_THAT(pop("A"), IsEmpty());
+  desk.Wait(seconds(62));
+  EXPECT_THAT(pop("A"), ElementsAre("A1"));
+  EXPECT_EQ(Dropped(desk.client, desk.broker), (DropCounts{{"no_member_selects", 1}}));
+}
+
 // MEMBERS-15.
 SIM_TEST(PoppingMembers, LeaveAMessageForTheOneThatSelectsIt) {
   Rollout desk(ctx, sim);

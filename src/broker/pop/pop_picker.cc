@@ -425,8 +425,7 @@ PopPicker::Redelivery PopPicker::Finish(const PopTarget& target, int64_t offset)
 bool PopPicker::IsAbandoned(const Header& pop, const wire::StoredMessage& message) const {
   const GroupFilters* group = metadata_.clients().filters().Find(pop.consumer_group);
   const TopicFilters* known = group == nullptr ? nullptr : group->Find(pop.topic);
-  // The filters of a light queue have no grace time, so their member may only be restarting.
-  return known != nullptr && known->is_shared && !known->replaced_at.has_value() &&
+  return known != nullptr && !known->replaced_at.has_value() &&
          known->filters.contains(FilterKey::Of(pop.exp_type, pop.exp)) &&
          !AnySelects(SelectorsOf(known, /*with_idle=*/false), message.properties);
 }

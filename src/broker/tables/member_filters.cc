@@ -152,6 +152,8 @@ KnownFilter& MemberFilters::Learn(Groups::iterator group,
                                   const FilterKey& key) {
   TopicFilters& topic = group->second.topics[subscription.topic];
   topic.is_shared = IsSharedTopic(subscription.topic);
+  // The earlier filters of a light queue are forgotten with their members, which may be restarting.
+  if (topic.filters.empty() && wire::IsLmq(subscription.topic)) topic.replaced_at = executor_.Now();
   const auto [known, is_new] = topic.filters.try_emplace(key);
   known->second.has_class_filter_mode |= subscription.class_filter_mode;
   if (!is_new) return known->second;
@@ -167,8 +169,8 @@ void MemberFilters::Release(GroupFilters& group, const MemberSubscription& subsc
   KnownFilter& filter = topic.filters.at(subscription.key);
   RMQ_ASSERT(filter.member_count > 0 && topic.member_count >= filter.member_count);
   --topic.member_count;
-  if (--filter.member_count > 0 || !topic.is_shared) return;
-  if (!has_grace) {
+  if (--filter.member_count > 0 || wire::IsRetryTopic(subscription.data.topic)) return;
+  if (!has_grace || !topic.is_shared) {
     topic.replaced_at = executor_.Now();
     return;
   }
