@@ -52,15 +52,31 @@ class Market : public Scenario {
     request.body = Bytes::Copy(wire::ToJson(heartbeat));
     Ask(broker().address, std::move(request));
   }
+  // As our consumers do, which bring their SQL filter with each pull.
+  void Join(remoting::Client& member, const std::string& id, const std::string& condition) {
+    RemotingCommand request = wire::MakeRequest(RequestCode::kHeartBeat);
+    request.body = Bytes::Copy(wire::ToJson(wire::HeartbeatData{
+        .client_id = id,
+        .consumer_data_set = {{.group_name = "ours",
+                               .subscription_data_set = {{.expression_type = "SQL92",
+                                                          .sub_string = condition,
+                                                          .sub_version = ++version_,
+                                                          .topic = kTopic}}}}}));
+    EXPECT_EQ(member.Call(ctx(), broker().address, std::move(request)).value().code, 0);
+  }
   // The answer's code, its next offset and its messages: "0 3 red-0 red-2".
-  std::string Pull(const std::string& group, int64_t offset, const std::string& at = "") {
+  std::string Pull(const std::string& group, int64_t offset, const std::string& at = "",
+                   const std::string& condition = "") {
     const wire::PullMessageRequestHeader pull{
         .consumer_group = group,
         .topic = kTopic,
         .queue_offset = offset,
         .max_msg_nums = 32,
-        .sys_flag = wire::kPullSuspendsFlag | wire::kPullAtFilterServerFlag,
-        .suspend_timeout_millis = 100};
+        .sys_flag = wire::kPullSuspendsFlag | wire::kPullAtFilterServerFlag |
+                    (condition.empty() ? 0 : wire::kPullHasSubscriptionFlag),
+        .suspend_timeout_millis = 100,
+        .subscription = condition,
+        .expression_type = condition.empty() ? "" : "SQL92"};
     const RemotingCommand answer = Ask(at.empty() ? filters.address(0) : at,
                                        wire::MakeRequest(RequestCode::kPullMessage, pull));
     std::string text =
@@ -217,6 +233,22 @@ SIM_TEST(FilterServer, IsInRoutesWhileItLivesAndThenTheBrokerIs) {
   EXPECT_EQ(market.Pull("g", 0, market.broker().address), "0 2 red-1");
   market.filters.Start(0);
   EXPECT_THAT(market.Listed(), ElementsAre(market.filters.address(0)));
+}
+
+// MEMBERS-13.
+SIM_TEST(FilterServer, PassesNoMessageForAMemberThatHasJustCome) {
+  Market market(ctx, sim);
+  remoting::Client old(sim.runtime(), nullptr);
+  remoting::Client fresh(sim.runtime(), nullptr);
+  const std::string red = "TAGS = 'red'";
+  market.Join(old, "old", red);
+  EXPECT_EQ(market.Pull("ours", 0, "", red), "19 0");
+  market.Join(fresh, "new", "TAGS = 'blue'");
+  market.Offer("blue");
+  market.SleepFor(milliseconds(100));
+  EXPECT_EQ(market.Pull("ours", 0, "", red), "14 -");
+  old.Close(ctx);
+  fresh.Close(ctx);
 }
 
 // FILTERSRV-5.

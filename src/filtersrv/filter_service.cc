@@ -14,7 +14,6 @@ using wire::ResponseCode;
 
 namespace {
 
-constexpr milliseconds kAdmissionTime{5000};
 constexpr size_t kMostAdmissions = 50'000;  // Further readers are admitted for one pull.
 constexpr seconds kTidyPeriod{10};
 
@@ -69,13 +68,15 @@ Answer FilterService::Pull(Context& ctx, Request& request) {
   const QueueName queue{pull.topic, pull.queue_id};
   const Reader reader{pull.consumer_group, queue, pull.subscription.empty() ? pull.sub_version : 0,
                       request.connection()->peer().ip};
+  const Tick began = ctx.Now();
+  QueueCopyPtr copy = copies_.Find(queue);
   std::optional<Admission> admission;
   if (const auto known = admissions_.find(reader);
-      known != admissions_.end() && ctx.Now() < known->second.until &&
-      known->second.subscription == pull.subscription) {
+      known != admissions_.end() && began < known->second.until() &&
+      known->second.subscription == pull.subscription &&
+      (copy == nullptr || !copy->HasDifferedSince(pull.consumer_group, known->second.since))) {
     admission = known->second;
   }
-  QueueCopyPtr copy = copies_.Find(queue);
   const bool may_wait = (pull.sys_flag & wire::kPullSuspendsFlag) != 0;
   if (may_wait && admission.has_value() && copy != nullptr &&
       copy->Serves(QueueOffset{pull.queue_offset})) {
@@ -91,7 +92,7 @@ Answer FilterService::Pull(Context& ctx, Request& request) {
   }
   RMQ_TRY(const auto header, wire::DecodeHeader<wire::PullMessageResponseHeader>(answer));
   if (!admission.has_value()) {
-    RMQ_TRY(admission, Admit(ctx, reader, pull));
+    RMQ_TRY(admission, Admit(ctx, reader, pull, began));
   }
   copy = copies_.Follow(queue, header, ctx.Now());
   const bool at_the_end = answer.response_code() == ResponseCode::kPullNotFound &&
@@ -101,10 +102,10 @@ Answer FilterService::Pull(Context& ctx, Request& request) {
 }
 
 Result<FilterService::Admission> FilterService::Admit(Context& ctx, const Reader& reader,
-                                                      const PullHeader& pull) {
+                                                      const PullHeader& pull, Tick since) {
   RMQ_TRY(const std::string text, broker_.ConditionOf(ctx, pull));
   RMQ_TRY(filter::SqlExpression condition, filter::SqlExpression::Parse(text));
-  Admission admission{.until = ctx.Now() + kAdmissionTime,
+  Admission admission{.since = since,
                       .subscription = pull.subscription,
                       .condition = std::make_shared<filter::SqlExpression>(std::move(condition))};
   if (admissions_.size() < kMostAdmissions) admissions_[reader] = admission;
@@ -128,14 +129,16 @@ Answer FilterService::Serve(Context& ctx, Request& request, const PullHeader& pu
                             const QueueCopyPtr& copy, const Admission& admission) {
   const milliseconds hold =
       std::clamp(milliseconds(pull.suspend_timeout_millis), milliseconds(0), kAdmissionTime);
-  Context held = ctx.WithDeadline(std::min(ctx.Now() + hold, admission.until));
+  Context held = ctx.WithDeadline(std::min(ctx.Now() + hold, admission.until()));
   const QueueWindow& window = copy->window;
   const Tick began = ctx.Now();
   copy->used = began;
   QueueWindow::Selected selected{.next = QueueOffset{pull.queue_offset}};
   do {
     if (copy->dropped.has_value()) return Fail(*copy->dropped);
-    if (selected.next < window.begin()) break;
+    if (selected.next < window.begin() ||
+        copy->HasDifferedSince(pull.consumer_group, admission.since))
+      break;
     if (selected.next >= window.end()) continue;
     selected = window.Select(selected.next, *admission.condition, std::max(pull.max_msg_nums, 1));
     if (!selected.messages.empty() || selected.next < window.end()) break;
@@ -169,7 +172,8 @@ void FilterService::MakeFrameFit(size_t body_size) {
 
 void FilterService::TidyPeriodically(Context& ctx) {
   while (ctx.SleepFor(kTidyPeriod).has_value()) {
-    std::erase_if(admissions_, [&](const auto& entry) { return entry.second.until <= ctx.Now(); });
+    std::erase_if(admissions_,
+                  [&](const auto& entry) { return entry.second.until() <= ctx.Now(); });
     copies_.DropUnused(ctx.Now());
   }
 }

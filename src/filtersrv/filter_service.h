@@ -42,9 +42,11 @@ class FilterService final : public remoting::RequestHandler {
   // which the broker has admitted it.
   using Reader = std::tuple<std::string, QueueName, int64_t, IpAddress>;
   struct Admission {
-    Tick until;
+    Tick since;                // when the broker was asked
     std::string subscription;  // as the pull has brought it
     std::shared_ptr<const filter::SqlExpression> condition;
+
+    [[nodiscard]] Tick until() const { return since + kAdmissionTime; }
   };
 
   // A row of the table of requests. Its sender needs `actions` on the topic and on the group.
@@ -62,7 +64,7 @@ class FilterService final : public remoting::RequestHandler {
   // Empty: the request may be served.
   Answer RefusalOf(Context& ctx, const Request& request, access::Actions actions);
   Answer Pull(Context& ctx, Request& request);
-  Result<Admission> Admit(Context& ctx, const Reader& reader, const PullHeader& pull);
+  Result<Admission> Admit(Context& ctx, const Reader& reader, const PullHeader& pull, Tick since);
   Answer Relay(const Request& request, wire::RemotingCommand answer);
   Answer Serve(Context& ctx, Request& request, const PullHeader& pull, const QueueCopyPtr& copy,
                const Admission& admission);

@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "base/text.h"
+#include "wire/filter_server_headers.h"
 
 namespace rmq::filtersrv {
 namespace {
@@ -19,6 +21,11 @@ constexpr seconds kUnusedAfter{30};
 
 bool QueueCopy::Serves(QueueOffset offset) const {
   return offset >= window.begin() && offset - window.end() < kFarAhead;
+}
+
+bool QueueCopy::HasDifferedSince(std::string_view group, Tick since) const {
+  const auto found = differed_at.find(group);
+  return found != differed_at.end() && found->second >= since;
 }
 
 QueueCopyPtr QueueCopies::Find(const QueueName& name) const {
@@ -67,6 +74,12 @@ Result<void> QueueCopies::Fetch(Context& ctx, QueueCopy& copy) {
                                                   pull.consumer_group, from.value, answer.remark));
   }
   RMQ_TRY(copy.last_answer, wire::DecodeHeader<wire::PullMessageResponseHeader>(answer));
+  std::erase_if(copy.differed_at,
+                [&](const auto& group) { return ctx.Now() - group.second > kAdmissionTime; });
+  for (auto groups = answer.ext_fields.Find(wire::kDifferingGroupsField).value_or("");
+       !groups.empty();) {
+    copy.differed_at[std::string(TakePart(groups, ','))] = ctx.Now();
+  }
   bytes_ -= copy.window.size_bytes();
   Result<void> appended =
       copy.window.Append(answer.body.view(), QueueOffset{copy.last_answer.next_begin_offset});

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "filtersrv/broker_link.h"
@@ -14,6 +15,8 @@
 #include "runtime/gate.h"
 
 namespace rmq::filtersrv {
+
+inline constexpr milliseconds kAdmissionTime{5000};
 
 using QueueName = std::pair<std::string, int32_t>;  // topic and queue id
 
@@ -25,9 +28,12 @@ struct QueueCopy {
   bool fetching = false;
   std::optional<Error> dropped;  // why it is of no use any more
   runtime::Condition changed;
+  // MEMBERS-13: when the broker has last said of a consumer group that its members differ.
+  std::map<std::string, Tick, std::less<>> differed_at;
 
   // Whether a reader at `offset` is in the window, or so near that the window catches up with it.
   bool Serves(QueueOffset offset) const;
+  [[nodiscard]] bool HasDifferedSince(std::string_view group, Tick since) const;
 };
 using QueueCopyPtr = std::shared_ptr<QueueCopy>;
 

@@ -8,6 +8,10 @@
 
 namespace rmq::wire {
 
+// MEMBERS-13. In the response to a Filter Server's pull it lists, with commas, the consumer groups
+// whose members differ and subscribe to that topic.
+inline constexpr std::string_view kDifferingGroupsField = "differingGroups";
+
 struct RegisterFilterServerRequestHeader {
   static constexpr std::string_view kName = "RegisterFilterServerRequestHeader";
   std::string filter_server_addr;

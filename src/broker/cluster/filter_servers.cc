@@ -58,6 +58,16 @@ bool FilterServers::MustNotServe(std::string_view topic) const {
          std::ranges::any_of(cursors_.shared(), is_shared);
 }
 
+void FilterServers::NameDifferingGroups(std::string_view topic,
+                                        wire::RemotingCommand& response) const {
+  std::vector<std::string_view> names;
+  for (const auto& [name, group] : clients_.filters().differing()) {
+    if (!group->broadcasts && group->Find(topic) != nullptr) names.push_back(name);
+  }
+  if (names.empty()) return;
+  response.ext_fields.Set(wire::kDifferingGroupsField, fmt::to_string(fmt::join(names, ",")));
+}
+
 bool FilterServers::BrokerHasToServe() const {
   return std::ranges::any_of(clients_.class_filtered(), [&](const auto& topic) {
     return servers_.empty() || MustNotServe(topic.first);

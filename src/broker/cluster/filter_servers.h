@@ -31,6 +31,8 @@ class FilterServers {
   const std::vector<std::string>& listed() const { return listed_; }
   // Whether the broker refuses the pulls of Filter Servers from this topic.
   [[nodiscard]] bool MustNotServe(std::string_view topic) const;
+  // Adds wire::kDifferingGroupsField to the response to such a pull, unless it would be empty.
+  void NameDifferingGroups(std::string_view topic, wire::RemotingCommand& response) const;
 
  private:
   struct Server {

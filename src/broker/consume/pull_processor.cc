@@ -525,6 +525,8 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got, bool 
                                       .min_offset = got->min.value,
                                       .max_offset = got->max.value},
       response.ext_fields);
+  if (IsByFilterServer(pull.header))
+    filter_servers_.NameDifferingGroups(pull.header.topic, response);
   positions_.Answered(ReaderOf(pull), *pull.request.connection());
   if (code == ResponseCode::kPullNotFound || is_blocked)
     return ReplyNotFound(pull, std::move(response));
