@@ -334,9 +334,16 @@ void LeaseRule::Deliver(Pop& pop, const client::PoppedMessage& popped) {
     holder->leases.insert(&lease);
   }
 
-  // ORACLE-64. From its last attempt on, the message is owed to the group or to its dead letters.
+  // ORACLE-64. From its last attempt on, the message is owed to the group or to its dead letters,
+  // unless only the hash of its tag matches. A client acknowledges such a message unseen.
   const int64_t limit = pop.settings.most_limit;
-  if (limit > 0 && earlier_attempts + 1 >= limit) oracle_.GivenUp(pop.group, lease.record);
+  if (limit > 0 && earlier_attempts + 1 >= limit) {
+    const ParsedFilter* const filter =
+        filters_.Parse(TextField(pop.call.request, "expType"), TextField(pop.call.request, "exp"));
+    if (filter == nullptr || filter->Selects(message->properties.ToString())) {
+      oracle_.GivenUp(pop.group, lease.record);
+    }
+  }
   if (pop.settings_written != nullptr &&
       int64_t{earlier_attempts} - lease.attempts_before_first >= limit) {
     const Fact written{{pop.settings_written->began.at, oracle_.Now().cuts},

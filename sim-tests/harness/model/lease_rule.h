@@ -13,6 +13,7 @@
 
 #include "client/consumer/pop_call.h"
 #include "harness/checkers/oracle.h"
+#include "harness/checkers/parsed_filter.h"
 #include "harness/model/rule.h"
 
 namespace rmq::simtest {
@@ -118,6 +119,7 @@ class LeaseRule final : public Rule {
               const std::string& what);
 
   Oracle& oracle_;
+  ParsedFilters filters_;
   std::map<std::pair<Scope, int32_t>, Queue> queues_;
   std::map<std::pair<int, std::string>, Holder> holders_;
   std::map<std::string, Settings> settings_;
