@@ -7,6 +7,8 @@
 #include "harness/cluster/primary_on_disk.h"
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/two_sites.h"
+#include "wire/heartbeat_data.h"
+#include "wire/json_bean.h"
 
 namespace rmq::simtest {
 namespace {
@@ -458,6 +460,33 @@ SITES_TEST(AConsumerOfTheOldHomeIsSentBackAfterALongPartition, 1) {
   s.Start("east");
   s.SleepFor(minutes(12));
   EXPECT_EQ(s.Pull(master, 3, TwoSites::kTopic, "billing").response_code(), ResponseCode::kSuccess);
+}
+
+// SITE-16. It has read up to offset 3 at the old home.
+SITES_TEST(ABroadcastingConsumerOfTheOldHomeIsSentBackAfterALongPartition, 1) {
+  s.SendMany(s.Begin(), "both", 1);
+  s.SleepFor(seconds(1));
+  s.Kill("east");
+  EXPECT_THAT(s.Mqadmin("takeOverSite -c sim -z west --acceptLoss"), StartsWith("exit 0: "));
+  const int master = s.AwaitMaster();
+  s.SendMany(master, "west", 5);
+  s.SleepFor(minutes(12));
+  wire::RemotingCommand heartbeat = wire::MakeRequest(wire::RequestCode::kHeartBeat);
+  heartbeat.body = Bytes::Copy(wire::ToJson(wire::HeartbeatData{
+      .client_id = "late",
+      .consumer_data_set = {
+          {.group_name = "caches",
+           .message_model = wire::MessageModel::kBroadcasting,
+           .subscription_data_set = {{.sub_string = "*", .topic = TwoSites::kTopic}}}}}));
+  s.Ask(master, std::move(heartbeat));
+  const auto pull = [&](int64_t offset) {
+    return s.Pull(master, offset, TwoSites::kTopic, "caches");
+  };
+  const wire::RemotingCommand moved = pull(3);
+  EXPECT_EQ(moved.response_code(), ResponseCode::kPullOffsetMoved);
+  EXPECT_EQ(moved.ext_fields.Find("nextBeginOffset"), "1");
+  EXPECT_EQ(pull(1).response_code(), ResponseCode::kSuccess);
+  EXPECT_EQ(pull(3).response_code(), ResponseCode::kSuccess);
 }
 
 // SITE-3, SITE-4.

@@ -29,9 +29,9 @@ rmq_library(NAME broker
     intake/timed_message.cc intake/usage_recorder.cc intake/waiting_message.cc
   UNIT
     consume/assignments.cc consume/client_processor.cc consume/consumer_positions.cc
-    consume/cursor_starts.cc consume/light_backlogs.cc consume/mixed_pulls.cc consume/offset_processor.cc
-    consume/operator_commits.cc consume/pull_backlog.cc consume/pull_hold.cc consume/pull_processor.cc
-    consume/selectors.cc consume/unread_alarm.cc
+    consume/cursor_starts.cc consume/first_pulls.cc consume/light_backlogs.cc consume/mixed_pulls.cc
+    consume/offset_processor.cc consume/operator_commits.cc consume/pull_backlog.cc
+    consume/pull_hold.cc consume/pull_processor.cc consume/selectors.cc consume/unread_alarm.cc
     expiry/expiring_leases.cc expiry/filter_watch.cc expiry/lite_expiry.cc expiry/message_ages.cc
     expiry/topic_retention.cc
     lite/exclusive_claims.cc lite/subscription_processor.cc

@@ -52,13 +52,14 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       shared_queues_(self, *core.store, core.metadata),
       handover_(*core.store, core.metadata.cursors(), core.clients.filters(), shared_queues_,
                 retries_, core.stats.dropped),
+      first_pulls_(self.runtime.clock(), *core.store, core.metadata, core.rewinder),
       positions_(self, *core.store, core.clients, core.metadata.log(), core.metadata.cursors(),
-                 shared_queues_, core.rewinder),
+                 shared_queues_, core.rewinder, first_pulls_),
       mixed_pulls_(self, *core.store, core.metadata, shared_queues_, handover_, retries_,
                    core.stats.dropped),
       pull_(self, *core.store, core.metadata, positions_, *core.replication, core.detours,
             filter_servers_, mixed_pulls_, core.stats.traffic, dispatcher_),
-      offsets_(*core.store, core.metadata, positions_, starts_, dispatcher_),
+      offsets_(*core.store, core.metadata, positions_, first_pulls_, starts_, dispatcher_),
       clients_(self, core.metadata, changes_, *core.replication, filter_servers_, starts_,
                core.guard, dispatcher_),
       assignments_(self, core.metadata, changes_, catalog_, peers),
@@ -114,6 +115,7 @@ Deliveries BrokerService::Progress() const {
 Result<void> BrokerService::LoadAsMaster(Context& ctx) {
   // If that fails, readers skip the hidden messages one by one until the store has caught up.
   static_cast<void>(core_.store->SettleFloors(ctx));
+  RMQ_TRY(first_pulls_.NoteEnds(ctx));
   usage_.Load(ctx);
   RMQ_TRY(background_.Load(ctx));
   deduplicator_.Load(ctx);

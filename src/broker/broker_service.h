@@ -145,6 +145,7 @@ class BrokerService {
   CursorStarts starts_;
   SharedQueues shared_queues_;
   Handover handover_;
+  FirstPulls first_pulls_;
   ConsumerPositions positions_;
   MixedPulls mixed_pulls_;
   PullProcessor pull_;

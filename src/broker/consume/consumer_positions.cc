@@ -62,36 +62,26 @@ std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& r
 }
 
 // BROKER-52: the group, or in broadcasting the member.
-std::string ConsumerPositions::NameOf(const QueueReader& reader,
-                                      const remoting::Connection& connection) const {
+std::string ConsumerPositions::NameOf(const QueueReader& reader) const {
   const ConsumerGroup* group = clients_.FindSubscribers(reader.group);
   if (group == nullptr || group->message_model != wire::MessageModel::kBroadcasting) {
     return std::string(reader.group);
   }
-  return fmt::format("{}@{}", reader.group, connection.peer().ToString());
+  return fmt::format("{}@{}", reader.group, reader.peer.ToString());
 }
 
-// CURSOR-7: whether the reader can only have got `offset` from a log that went further than this.
-bool ConsumerPositions::IsFromBeforeTheStart(const QueueReader& reader, const Cursor* cursor,
-                                             int64_t offset) const {
-  if (cursor == nullptr || offset <= cursor->notes().end_at_start ||
-      offset <= PositionOf(reader, *cursor) || !log_.is_master() ||
-      self_.runtime.clock().Now() >= watched_until_) {
-    return false;
-  }
-  const ConsumerGroup* group = clients_.FindSubscribers(reader.group);
-  if (group == nullptr || group->message_model == wire::MessageModel::kBroadcasting) return false;
-  const ClientChannel* member = clients_.FindMemberOver(reader.group, reader.connection);
-  const bool can_seek = member == nullptr || member->consume_type == wire::ConsumeType::kActively;
-  return !can_seek || !seeking_.contains(reader.connection);
+QueueOffset ConsumerPositions::MinOf(const QueueReader& reader) const {
+  return store_.MinOffset(reader.topic, reader.queue_id).value_or(QueueOffset{});
 }
 
-void ConsumerPositions::NoteSeek(uint64_t connection) {
-  if (self_.runtime.clock().Now() < watched_until_) {
-    seeking_.insert(connection);
-  } else {
-    seeking_.clear();
-  }
+// CURSOR-7: the reader can only have got a greater offset from a log that went further than this.
+std::optional<QueueOffset> ConsumerPositions::FirstPullLimit(const QueueReader& reader,
+                                                             const Cursor* cursor) const {
+  const bool has_committed = cursor != nullptr && cursor->state() != Cursor::State::kProvisional;
+  return first_pulls_.LimitOf(reader, has_committed).transform([&](QueueOffset end) {
+    return std::max(
+        {end, MinOf(reader), QueueOffset{has_committed ? PositionOf(reader, *cursor) : 0}});
+  });
 }
 
 void ConsumerPositions::OnMove(UniqueFunction<void(std::string_view, int32_t)> moved) {
@@ -105,7 +95,7 @@ void ConsumerPositions::OnMove(UniqueFunction<void(std::string_view, int32_t)> m
 // A commit beyond the end of the queue would skip messages to come (museum M03).
 Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset,
                                        bool by_operator) {
-  const auto& [connection, group, topic, queue_id, is_operator] = reader;
+  const auto& [connection, peer, group, topic, queue_id, is_operator] = reader;
   const Cursor* cursor = cursors_.Find(group, topic, queue_id);
   if (cursor != nullptr && cursors_.IgnoresCommits(*cursor, by_operator)) return {};
   const int64_t max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{}).value;
@@ -116,12 +106,12 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
                 fmt::format("offset {} of {} queue {} is outside of 0 to {}", offset, topic,
                             queue_id, max));
   }
-  if (!is_operator && IsFromBeforeTheStart(reader, cursor, offset)) return {};
   QueueOffset trusted{offset};
   if (MayTakeBack(topic)) {
     trusted = rewinder_.Trusted(group, connection, topic, queue_id, trusted,
                                 KnownProgress(reader, cursor));
   }
+  if (!is_operator) trusted = std::min(trusted, FirstPullLimit(reader, cursor).value_or(trusted));
   const bool has_shares = cursor != nullptr && cursor->shares() != nullptr;
   // The master would not take it, so it would stay here until a promotion or a recovery.
   if (!log_.is_master() && cursor != nullptr && (has_shares || cursor->offset() > trusted.value)) {
@@ -139,9 +129,9 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
   return {};
 }
 
-std::optional<ConsumerPositions::Move> ConsumerPositions::Admit(
-    const QueueReader& reader, const remoting::Connection& connection, QueueOffset from) {
-  const auto& [number, group, topic, queue_id, is_operator] = reader;
+std::optional<ConsumerPositions::Move> ConsumerPositions::Admit(const QueueReader& reader,
+                                                                QueueOffset from) {
+  const auto& [connection, peer, group, topic, queue_id, is_operator] = reader;
   const Cursor* cursor = cursors_.Find(group, topic, queue_id);
   // BROKER-ADMIN-15.
   if (cursor != nullptr && cursor->state() == Cursor::State::kReset) {
@@ -151,58 +141,45 @@ std::optional<ConsumerPositions::Move> ConsumerPositions::Admit(
   // BROKER-52. Apache's tools only look, and have read nothing.
   if (MayTakeBack(topic) && group != kToolsConsumerGroup) {
     const std::optional<QueueOffset> end = rewinder_.TakeBack(
-        NameOf(reader, connection), number, topic, queue_id, from, KnownProgress(reader, cursor));
+        NameOf(reader), connection, topic, queue_id, from, KnownProgress(reader, cursor));
     if (end.has_value()) {
       RMQ_REACHED("broker: a reader is sent back to what survived");
       return Move{*end, LostRemark(from)};
     }
   }
-  return cursor == nullptr || !log_.is_master() ? std::nullopt
-                                                : AdmitAtCursor(reader, *cursor, from);
+  if (const auto limit = FirstPullLimit(reader, cursor); limit.has_value() && *limit < from) {
+    RMQ_REACHED("broker: a reader shows that the log has gone back");
+    RMQ_LOG(self_.runtime.log(), kWarn, "broker",
+            "consumer group {} asks for offset {} of {} queue {}, which it can't have got here. "
+            "The store may be an older copy, so it goes on at {}",
+            group, from.value, topic, queue_id, limit->value);
+    first_pulls_.NoteSentBack(reader);
+    return Move{*limit, LostRemark(from)};
+  }
+  first_pulls_.NoteServed(reader);
+  const bool is_provisional = cursor != nullptr && cursor->state() == Cursor::State::kProvisional;
+  return is_provisional && log_.is_master() ? FixStart(reader, *cursor, from) : std::nullopt;
 }
 
-std::optional<ConsumerPositions::Move> ConsumerPositions::AdmitAtCursor(const QueueReader& reader,
-                                                                        const Cursor& cursor,
-                                                                        QueueOffset from) {
-  const auto at_least_min = [&](int64_t offset) {
-    return std::max(QueueOffset{offset},
-                    store_.MinOffset(reader.topic, reader.queue_id).value_or(QueueOffset{}));
-  };
-  Cursor::Notes& notes = cursor.notes();
-  // CURSOR-4. A consumer that was left to choose may have chosen a later end of the queue.
-  if (cursor.state() == Cursor::State::kProvisional) {
-    const QueueOffset start = std::min(from, at_least_min(cursor.offset()));
-    // Any other reader may be a tool, or have unfinished messages before `from`.
-    const bool is_at_young_start =
-        from.value == 0 &&
-        StartAtLast(self_.config, at_least_min(0), QueueOffset{cursor.offset()}) == from;
-    if (from.value < 0 || (!notes.is_told && !is_at_young_start)) return std::nullopt;
-    notes.end_at_start = INT64_MAX;
-    cursors_.Commit(reader.group, reader.topic, reader.queue_id, start);
-    RMQ_SOMETIMES("broker: a new consumer goes back to its subscription", start < from);
-    if (start < from) return Move{start, "SUBSCRIBED_EARLIER"};
-    return std::nullopt;
-  }
-  if (IsFromBeforeTheStart(reader, &cursor, from.value)) {
-    const QueueOffset to = at_least_min(std::max(notes.end_at_start, PositionOf(reader, cursor)));
-    if (to < from) {
-      RMQ_REACHED("broker: a reader shows that the log has gone back");
-      RMQ_LOG(self_.runtime.log(), kWarn, "broker",
-              "consumer group {} asks for offset {} of {} queue {}, which ended at {} when this "
-              "broker became the master. The store may be an older copy, so it goes on at {}",
-              reader.group, from.value, reader.topic, reader.queue_id, notes.end_at_start,
-              to.value);
-      return Move{to, LostRemark(from)};
-    }
-  }
-  notes.end_at_start = INT64_MAX;
+// CURSOR-4. A consumer that was left to choose may have chosen a later end of the queue.
+std::optional<ConsumerPositions::Move> ConsumerPositions::FixStart(const QueueReader& reader,
+                                                                   const Cursor& cursor,
+                                                                   QueueOffset from) {
+  const QueueOffset subscribed{cursor.offset()};
+  const QueueOffset start = std::min(from, std::max(subscribed, MinOf(reader)));
+  // Any other reader may be a tool, or have unfinished messages before `from`.
+  const bool is_at_young_start =
+      from.value == 0 && StartAtLast(self_.config, MinOf(reader), subscribed) == from;
+  if (from.value < 0 || (!cursor.notes().is_told && !is_at_young_start)) return std::nullopt;
+  cursors_.Commit(reader.group, reader.topic, reader.queue_id, start);
+  RMQ_SOMETIMES("broker: a new consumer goes back to its subscription", start < from);
+  if (start < from) return Move{start, "SUBSCRIBED_EARLIER"};
   return std::nullopt;
 }
 
-void ConsumerPositions::Answered(const QueueReader& reader,
-                                 const remoting::Connection& connection) {
+void ConsumerPositions::Answered(const QueueReader& reader) {
   if (!MayTakeBack(reader.topic)) return;
-  rewinder_.Answered(NameOf(reader, connection), reader.topic, reader.queue_id);
+  rewinder_.Answered(NameOf(reader), reader.topic, reader.queue_id);
 }
 
 }  // namespace rmq::broker

@@ -5,11 +5,12 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <utility>
 
 #include "broker/common/local_broker.h"
+#include "broker/consume/first_pulls.h"
+#include "broker/consume/queue_reader.h"
 #include "broker/members/shared_queues.h"
 #include "broker/tables/client_table.h"
 #include "broker/tables/cursors.h"
@@ -21,15 +22,6 @@ namespace rmq::broker {
 // Apache's tools read under this name.
 inline constexpr std::string_view kToolsConsumerGroup = "TOOLS_CONSUMER";
 
-// A consumer in one queue, as a request names it.
-struct QueueReader {
-  uint64_t connection = 0;
-  std::string_view group;
-  std::string_view topic;
-  int32_t queue_id = 0;
-  bool is_operator = false;  // The request says that an operator has sent it.
-};
-
 class ConsumerPositions {
  public:
   struct Move {
@@ -40,7 +32,7 @@ class ConsumerPositions {
   // All outlive it.
   ConsumerPositions(const LocalBroker& self, const store::MessageStore& store,
                     const ClientTable& clients, const Proposer& log, Cursors& cursors,
-                    SharedQueues& shared, Rewinder& rewinder)
+                    SharedQueues& shared, Rewinder& rewinder, FirstPulls& first_pulls)
       : self_(self),
         store_(store),
         clients_(clients),
@@ -48,7 +40,7 @@ class ConsumerPositions {
         cursors_(cursors),
         shared_(shared),
         rewinder_(rewinder),
-        watched_until_(self.runtime.clock().Now() + Rewinder::kWindow) {}
+        first_pulls_(first_pulls) {}
 
   // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54, CURSOR-7, MEMBERS-7).
   // kInvalidArgument if it lies outside of the queue. `by_operator`: as Cursors::IgnoresCommits. A
@@ -59,12 +51,9 @@ class ConsumerPositions {
   [[nodiscard]] int64_t PositionOf(const QueueReader& reader, const Cursor& cursor) const;
 
   // A reader pulls from `from`. Empty: it may. The first pull fixes a provisional start.
-  std::optional<Move> Admit(const QueueReader& reader, const remoting::Connection& connection,
-                            QueueOffset from);
+  std::optional<Move> Admit(const QueueReader& reader, QueueOffset from);
   // A pull of that reader is answered.
-  void Answered(const QueueReader& reader, const remoting::Connection& connection);
-  // A client has asked for the end of a queue or for a time, so it may seek there (CURSOR-7).
-  void NoteSeek(uint64_t connection);
+  void Answered(const QueueReader& reader);
   // `moved` is called for each queue whose cursor an operator moves.
   void OnMove(UniqueFunction<void(std::string_view topic, int32_t queue_id)> moved);
   // True while readers of `topic` may have to be taken back.
@@ -74,12 +63,11 @@ class ConsumerPositions {
   // How far `reader` may go over a connection that has not read its queue (BROKER-53).
   [[nodiscard]] std::optional<QueueOffset> KnownProgress(const QueueReader& reader,
                                                          const Cursor* cursor) const;
-  [[nodiscard]] std::string NameOf(const QueueReader& reader,
-                                   const remoting::Connection& connection) const;
-  [[nodiscard]] bool IsFromBeforeTheStart(const QueueReader& reader, const Cursor* cursor,
-                                          int64_t offset) const;
-  std::optional<Move> AdmitAtCursor(const QueueReader& reader, const Cursor& cursor,
-                                    QueueOffset from);
+  [[nodiscard]] std::string NameOf(const QueueReader& reader) const;
+  [[nodiscard]] std::optional<QueueOffset> FirstPullLimit(const QueueReader& reader,
+                                                          const Cursor* cursor) const;
+  std::optional<Move> FixStart(const QueueReader& reader, const Cursor& cursor, QueueOffset from);
+  [[nodiscard]] QueueOffset MinOf(const QueueReader& reader) const;
 
   const LocalBroker& self_;
   const store::MessageStore& store_;
@@ -88,8 +76,7 @@ class ConsumerPositions {
   Cursors& cursors_;
   SharedQueues& shared_;
   Rewinder& rewinder_;
-  const Tick watched_until_;
-  std::set<uint64_t> seeking_;  // connections, until `watched_until_`
+  FirstPulls& first_pulls_;
 };
 
 }  // namespace rmq::broker

@@ -31,6 +31,27 @@ struct CursorDesk : PopDesk {
     heartbeat.consumer_data_set[0].consume_from_where = from;
     EXPECT_EQ(client.CodeOf(broker, HeartbeatRequest(heartbeat)), ResponseCode::kSuccess);
   }
+  void JoinBroadcast(TestClient& member, std::string_view id) {
+    wire::HeartbeatData heartbeat = ConsumerHeartbeat(id, "G", "T");
+    heartbeat.consumer_data_set[0].consume_type = wire::ConsumeType::kPassively;
+    heartbeat.consumer_data_set[0].message_model = wire::MessageModel::kBroadcasting;
+    EXPECT_EQ(member.CodeOf(broker, HeartbeatRequest(heartbeat)), ResponseCode::kSuccess);
+  }
+  // The queue has one message, and gets `new_count` more after a clean restart. A consumer that is
+  // further on finds what it would find after a restore.
+  void Restart(int new_count) {
+    Put("old");
+    ASSERT_TRUE(broker.StopAndWait(ctx));
+    client.Disconnect(broker);
+    ASSERT_TRUE(broker.StartAndWait(ctx));
+    for (int i = 0; i < new_count; ++i) Put("new");
+  }
+  // -1: the member is not moved.
+  int64_t MovedFrom(TestClient& member, int64_t offset) {
+    const RemotingCommand response = member.Ask(broker, PullRequestOf({.offset = offset}));
+    const bool is_moved = response.response_code() == ResponseCode::kPullOffsetMoved;
+    return is_moved ? Number(response, "nextBeginOffset") : -1;
+  }
   int64_t Start(int32_t queue_id = 0) { return Committed(client, broker, "G", "T", queue_id); }
   RemotingCommand PullAt(int64_t offset) { return Ask(PullRequestOf({.offset = offset})); }
   ResponseCode SendBack(int64_t log_offset) {
@@ -140,21 +161,14 @@ SIM_TEST(StoppedConsumerGroup, BeginsAtTheFirstMessageOfAnAddedQueue) {
   EXPECT_EQ(desk.Start(/*queue_id=*/2), 0);
 }
 
-// CURSOR-7. The consumer has read up to offset 3 in a log that the restored store has only the
-// beginning of.
+// CURSOR-7.
 void ExpectToGoBackAfterARestore(Context& ctx, sim::Simulation& sim, int new_count) {
   CursorDesk desk(ctx, sim);
   desk.Join();
-  desk.Put("old");
-  desk.Ask(CommitRequest("G", "T", 0, 1));
-  ASSERT_TRUE(desk.broker.StopAndWait(ctx));
-  desk.client.Disconnect(desk.broker);
-  ASSERT_TRUE(desk.broker.StartAndWait(ctx));
-  for (int i = 0; i < new_count; ++i) desk.Put("new");
+  desk.Ask(CommitRequest("G", "T", 0, 0));
+  desk.Restart(new_count);
   desk.Ask(CommitRequest("G", "T", 0, 3));
-  const RemotingCommand moved = desk.PullAt(3);
-  EXPECT_EQ(moved.response_code(), ResponseCode::kPullOffsetMoved);
-  EXPECT_EQ(Number(moved, "nextBeginOffset"), 1);
+  EXPECT_EQ(desk.MovedFrom(desk.client, 3), 1);
 }
 
 SIM_TEST(RunningConsumer, GetsTheNewMessagesOfARestoredQueueThatIsShorter) {
@@ -163,6 +177,46 @@ SIM_TEST(RunningConsumer, GetsTheNewMessagesOfARestoredQueueThatIsShorter) {
 
 SIM_TEST(RunningConsumer, GetsTheNewMessagesOfARestoredQueueThatHasGrownPastIt) {
   ExpectToGoBackAfterARestore(ctx, sim, /*new_count=*/4);
+}
+
+// CURSOR-7.
+SIM_TEST(RunningConsumer, WhoseGroupIsNewerThanTheBackupGetsTheNewMessages) {
+  CursorDesk desk(ctx, sim);
+  desk.Restart(/*new_count=*/4);
+  desk.Join();
+  desk.Wait(seconds(1));
+  desk.Ask(CommitRequest("G", "T", 0, 3));
+  EXPECT_EQ(desk.MovedFrom(desk.client, 3), 1);
+  EXPECT_EQ(desk.MovedFrom(desk.client, 1), -1);
+  EXPECT_EQ(desk.MovedFrom(desk.client, 5), -1);
+}
+
+// CURSOR-7. Both are on one machine, and pull before their next heartbeats.
+SIM_TEST(BroadcastingMembers, EachGetTheNewMessagesOfARestoredQueue) {
+  CursorDesk desk(ctx, sim);
+  desk.JoinBroadcast(desk.client, "first");
+  desk.Wait(seconds(1));
+  desk.Restart(/*new_count=*/4);
+  EXPECT_EQ(desk.MovedFrom(desk.client, 3), 1);
+  EXPECT_EQ(desk.MovedFrom(desk.client, 1), -1);
+  TestClient second(ctx, sim);
+  EXPECT_EQ(desk.MovedFrom(second, 3), 1);
+}
+
+// CURSOR-7.
+SIM_TEST(BroadcastingMembers, GoOnAtTheirOwnOffsetsOverNewConnections) {
+  CursorDesk desk(ctx, sim);
+  desk.Restart(/*new_count=*/4);
+  desk.JoinBroadcast(desk.client, "first");
+  EXPECT_EQ(desk.MovedFrom(desk.client, 1), -1);
+  desk.client.Disconnect(desk.broker);
+  desk.JoinBroadcast(desk.client, "first");
+  EXPECT_EQ(desk.MovedFrom(desk.client, 5), -1);
+  TestClient second(ctx, sim);
+  desk.JoinBroadcast(second, "second");
+  second.Ask(desk.broker,
+             RawRequest(RequestCode::kGetMaxOffset, {{"topic", "T"}, {"queueId", "0"}}));
+  EXPECT_EQ(desk.MovedFrom(second, 5), -1);
 }
 
 // CURSOR-7.

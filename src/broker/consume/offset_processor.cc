@@ -61,15 +61,16 @@ Answer OffsetProcessor::AnswerOffset(const Request& request,
   if (!may_be_start.value_or(true) && (cursor == nullptr || start.is_open)) {
     return RefuseAsNewGroup(request);
   }
-  const uint64_t connection = request.connection()->id();
+  const QueueReader reader{request.connection()->id(), request.connection()->peer(), group, topic,
+                           queue_id};
   const auto answer = [&](int64_t offset) {
     return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = offset});
   };
   if (!start.is_open) {
     if (cursor == nullptr) return answer(start.at.value);
-    return answer(positions_.PositionOf({connection, group, topic, queue_id}, *cursor));
+    return answer(positions_.PositionOf(reader, *cursor));
   }
-  const ClientChannel* member = metadata_.clients().FindMemberOver(group, connection);
+  const ClientChannel* member = metadata_.clients().FindMemberOver(group, reader.connection);
   // Only push consumers say truly where they begin.
   const bool wants_last = member != nullptr &&
                           member->consume_type != wire::ConsumeType::kActively &&
@@ -78,6 +79,7 @@ Answer OffsetProcessor::AnswerOffset(const Request& request,
   if ((member == nullptr || cursor == nullptr) && is_young) return answer(0);
   if (cursor == nullptr) return RefuseAsNewGroup(request);
   cursor->notes().is_told = true;
+  if (member != nullptr) first_pulls_.NoteServed(reader);
   return wants_last ? answer(start.at.value) : RefuseAsNewGroup(request);
 }
 
@@ -109,6 +111,7 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
                            (group == nullptr || !group->subscriptions.contains(header.topic));
   const QueueReader reader{
       .connection = request.connection()->id(),
+      .peer = request.connection()->peer(),
       .group = header.consumer_group,
       .topic = header.topic,
       .queue_id = header.queue_id,
@@ -133,7 +136,7 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
 
 Answer OffsetProcessor::GetMaxOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetMaxOffsetRequestHeader>());
-  positions_.NoteSeek(request.connection()->id());
+  first_pulls_.NoteSeek(request.connection()->peer().ip, header.topic, header.queue_id);
   if (store::IsAllCommitted(store_) &&
       !RMQ_BUGGIFY("broker: the end of a queue is found in a fiber")) {
     const QueueOffset max = store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{});
@@ -156,11 +159,11 @@ Answer OffsetProcessor::GetMinOffset(Request& request) {
 
 Answer OffsetProcessor::SearchOffset(Context& ctx, Request& request) {
   RMQ_TRY(auto header, request.Decode<wire::SearchOffsetRequestHeader>());
-  positions_.NoteSeek(request.connection()->id());
   if (!header.lite_topic.empty()) {
     header.topic = wire::LiteQueueName(header.topic, header.lite_topic);
     header.queue_id = 0;
   }
+  first_pulls_.NoteSeek(request.connection()->peer().ip, header.topic, header.queue_id);
   const auto boundary = header.boundary_type == wire::BoundaryType::kUpper
                             ? store::TimeBoundary::kUpper
                             : store::TimeBoundary::kLower;

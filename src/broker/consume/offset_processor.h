@@ -16,10 +16,11 @@ namespace rmq::broker {
 class OffsetProcessor {
  public:
   OffsetProcessor(store::MessageStore& store, Metadata& metadata, ConsumerPositions& positions,
-                  CursorStarts& starts, remoting::Dispatcher& dispatcher)
+                  FirstPulls& first_pulls, CursorStarts& starts, remoting::Dispatcher& dispatcher)
       : store_(store),
         metadata_(metadata),
         positions_(positions),
+        first_pulls_(first_pulls),
         starts_(starts),
         dispatcher_(dispatcher),
         operator_commits_(metadata) {}
@@ -38,6 +39,7 @@ class OffsetProcessor {
   store::MessageStore& store_;
   Metadata& metadata_;
   ConsumerPositions& positions_;
+  FirstPulls& first_pulls_;
   CursorStarts& starts_;
   remoting::Dispatcher& dispatcher_;
   OperatorCommits operator_commits_;

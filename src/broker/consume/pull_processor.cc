@@ -27,6 +27,7 @@ constexpr int64_t kLongestHoldMs = 24 * 60 * 60 * 1000;
 
 QueueReader ReaderOf(const PullRequest& pull) {
   return {.connection = pull.request.connection()->id(),
+          .peer = pull.request.connection()->peer(),
           .group = pull.header.consumer_group,
           .topic = pull.header.topic,
           .queue_id = pull.header.queue_id};
@@ -235,8 +236,8 @@ bool PullProcessor::Check(PullRequest& pull) {
 
 // True if the reader was sent to another offset.
 bool PullProcessor::IsMoved(PullRequest& pull) {
-  std::optional<ConsumerPositions::Move> move = positions_.Admit(
-      ReaderOf(pull), *pull.request.connection(), QueueOffset{pull.header.queue_offset});
+  std::optional<ConsumerPositions::Move> move =
+      positions_.Admit(ReaderOf(pull), QueueOffset{pull.header.queue_offset});
   if (move.has_value()) ReplyMoved(pull, move->to, std::move(move->remark));
   return move.has_value();
 }
@@ -527,7 +528,7 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got, bool 
       response.ext_fields);
   if (IsByFilterServer(pull.header))
     filter_servers_.NameDifferingGroups(pull.header.topic, response);
-  positions_.Answered(ReaderOf(pull), *pull.request.connection());
+  positions_.Answered(ReaderOf(pull));
   if (code == ResponseCode::kPullNotFound || is_blocked)
     return ReplyNotFound(pull, std::move(response));
   RMQ_SIM_ASSERT((code == ResponseCode::kSuccess) == !got->messages.empty());

@@ -98,7 +98,6 @@ class Cursor {
   using HeldRetries = std::map<int64_t, HeldRetry>;  // by log offset
   // What a broker keeps in memory about the cursor's readers. No record has it.
   struct Notes {
-    int64_t end_at_start = INT64_MAX;  // CURSOR-7: until a reader has shown where it stands
     Tick reset_until;
     bool is_told = false;  // A member has learnt that the cursor is provisional or reset.
   };

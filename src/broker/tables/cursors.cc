@@ -507,14 +507,14 @@ bool Cursors::ClampTo(const std::function<QueueOffset(std::string_view, int32_t)
   std::vector<QueueKey> to_clamp;
   for (const auto& [key, queues] : rows_) {
     for (const auto& [id, cursor] : queues.by_id) {
-      const int64_t end = cursor.notes().end_at_start = max(TopicOfKey(key), id).value;
+      const int64_t end = max(TopicOfKey(key), id).value;
       if (cursor.has_pending() || cursor.offset() > end) to_clamp.emplace_back(key, id);
     }
   }
   bool is_changed = false;
   for (const auto& [key, id] : to_clamp) {
     EditLive(key, id, [&](Cursor& cursor) {
-      is_changed |= cursor.ClampTo(cursor.notes().end_at_start, log_end.value);
+      is_changed |= cursor.ClampTo(max(TopicOfKey(key), id).value, log_end.value);
     });
   }
   RMQ_SOMETIMES("broker: a committed offset lies behind what survived", is_changed);

@@ -199,7 +199,13 @@ bool Rewinder::IsRecentlyDeleted(std::string_view topic) const {
   return found != deletions_.end() && clock_.Now() < found->second.until;
 }
 
-// A loss may be held for days. A reader without an offset would get all messages of that time.
+QueueOffset Rewinder::EndAtLoss(std::string_view topic, int32_t queue_id) const {
+  RMQ_ASSERT(loss_.has_value());
+  return QueueOffset{EndOfQueue(loss_->ends, std::string(topic), queue_id)};
+}
+
+// A loss may be held for days, and a new reader must not get all messages of that time. FirstPulls
+// tells which readers without an offset are new.
 bool Rewinder::Concerns(std::string_view topic, std::optional<QueueOffset> committed) const {
   if (!Watches(topic)) return false;
   return committed.has_value() || IsRecentlyDeleted(topic) ||
@@ -211,7 +217,7 @@ QueueOffset Rewinder::Limit(std::string_view topic, int32_t queue_id,
                             std::optional<QueueOffset> committed) const {
   RMQ_SIM_ASSERT(Watches(topic));
   const bool has_end = loss_.has_value() && !IsRecentlyDeleted(topic);
-  const QueueOffset end{has_end ? EndOfQueue(loss_->ends, std::string(topic), queue_id) : 0};
+  const QueueOffset end = has_end ? EndAtLoss(topic, queue_id) : QueueOffset{};
   return std::max(end, committed.value_or(end));
 }
 

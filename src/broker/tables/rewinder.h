@@ -70,6 +70,8 @@ class Rewinder final : private Rewinds::Listener {
   [[nodiscard]] bool loss_is_recent() const {
     return loss_.has_value() && clock_.Now() < loss_->until;
   }
+  // Where the queue ended at that loss. REQUIRES: loss_is_recent().
+  [[nodiscard]] QueueOffset EndAtLoss(std::string_view topic, int32_t queue_id) const;
   // A replica removes the queues of a deleted topic, which may be long after a snapshot has told it
   // of the deletion.
   void ForgetReaders(const std::string& topic) { readers_.erase(topic); }
