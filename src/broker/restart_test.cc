@@ -314,6 +314,17 @@ SIM_TEST(BrokerRestart, ACommitCountsOnlyFromWhoHasReadInThisLife) {
   EXPECT_EQ(Committed(other, broker, "H", "T", 0), 5);
 }
 
+// BROKER-54, seed 9120000136.
+SIM_TEST(BrokerRestart, ACommitThatCannotBeTrustedLeavesTheOffsetOfItsGroup) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  LoseFiveOfTen(ctx, broker, client);
+  MakeGroup(client, broker, "G");
+  EXPECT_EQ(client.CodeOf(broker, CommitRequest("G", "T", 0, 2)), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, CommitRequest("G", "T", 0, 10)), ResponseCode::kSuccess);
+  EXPECT_EQ(Committed(client, broker, "G", "T", 0), 2);
+}
+
 // BROKER-54: as Java clients do until 4.5, which pull over one connection and commit over another.
 SIM_TEST(BrokerRestart, ACommitOverAnotherConnectionDoesNotTakeItsGroupBack) {
   TestBroker broker(sim);

@@ -112,6 +112,11 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
                                 KnownProgress(reader, cursor));
   }
   if (!is_operator) trusted = std::min(trusted, FirstPullLimit(reader, cursor).value_or(trusted));
+  // BROKER-54. Without an offset, the consumer group would begin behind the new messages.
+  if (trusted.value < offset && !is_operator &&
+      cursors_.OffsetOf(group, topic, queue_id).has_value()) {
+    return {};
+  }
   const bool has_shares = cursor != nullptr && cursor->shares() != nullptr;
   // The master would not take it, so it would stay here until a promotion or a recovery.
   if (!log_.is_master() && cursor != nullptr && (has_shares || cursor->offset() > trusted.value)) {
