@@ -71,6 +71,10 @@ bool OffsetRule::MayFollowExpired(const MessageQueue& queue, int64_t offset) {
 }
 
 void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& response) {
+  if (call.node >= 0 && call.code() == wire::RequestCode::kUpdateConsumerOffset &&
+      response.response_code() == wire::ResponseCode::kSubscriptionGroupNotExist) {
+    refused_[GroupAndQueueOf(call)].insert(NumberField(call.request, "commitOffset"));
+  }
   if (call.node < 0 || call.code() != wire::RequestCode::kQueryConsumerOffset ||
       response.response_code() != wire::ResponseCode::kSuccess) {
     return;
@@ -84,8 +88,9 @@ void OffsetRule::Answered(const Exchange& call, const wire::RemotingCommand& res
                             cluster_.oracle().WasDeleted(queue.broker_name, queue.topic) ||
                             cluster_.oracle().WasPurged(queue.broker_name, queue.topic) ||
                             MayFollowExpired(queue, offset);
-  const bool may_be_new = TextField(call.request, "setZeroIfNotFound") != "false" &&
-                          (committed.empty() || offset <= *committed.begin());
+  const bool may_be_new =
+      TextField(call.request, "setZeroIfNotFound") != "false" &&
+      (std::ranges::includes(refused_[{group, queue}], committed) || offset <= *committed.begin());
   // CURSOR-4: the first pull fixes the start, at its offset or before.
   const std::set<int64_t>& pulled = first_pulls_[{group, queue}];
   const bool may_be_start = may_be_first || may_be_new || pulled.contains(offset) ||

@@ -33,6 +33,8 @@ class OffsetRule final : public Rule {
   std::set<std::pair<std::string, std::string>> moved_by_broker_;
   // By group and queue: the offsets of the pulls before the first commit.
   std::map<std::pair<std::string, MessageQueue>, std::set<int64_t>> first_pulls_;
+  // The offsets of the commits that came before the broker had the consumer group.
+  std::map<std::pair<std::string, MessageQueue>, std::set<int64_t>> refused_;
 };
 
 }  // namespace rmq::simtest
