@@ -46,6 +46,13 @@ int64_t ConsumerPositions::PositionOf(const QueueReader& reader, const Cursor& c
   return share == nullptr ? cursor.offset() : share->position;
 }
 
+int64_t ConsumerPositions::TellPosition(const QueueReader& reader, const Cursor& cursor) {
+  if (cursor.shares() != nullptr) {
+    shared_.NoteQuery({OffsetKey(reader.topic, reader.group), reader.queue_id}, reader.connection);
+  }
+  return PositionOf(reader, cursor);
+}
+
 // BROKER-113.
 std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& reader,
                                                             const Cursor* cursor) const {

@@ -47,8 +47,8 @@ class ConsumerPositions {
   // replica ignores a commit that would lower its offset (HA-43).
   Result<void> Commit(const QueueReader& reader, int64_t offset, bool by_operator);
 
-  // Where the reader goes on: at the position of its set, or else at the cursor's offset.
-  [[nodiscard]] int64_t PositionOf(const QueueReader& reader, const Cursor& cursor) const;
+  // Returns the offset for a reader that asks where it goes on.
+  int64_t TellPosition(const QueueReader& reader, const Cursor& cursor);
 
   // A reader pulls from `from`. Empty: it may. The first pull fixes a provisional start.
   std::optional<Move> Admit(const QueueReader& reader, QueueOffset from);
@@ -60,6 +60,8 @@ class ConsumerPositions {
   [[nodiscard]] bool MayTakeBack(std::string_view topic) const { return rewinder_.Watches(topic); }
 
  private:
+  // The position of the reader's set, or else the cursor's offset.
+  [[nodiscard]] int64_t PositionOf(const QueueReader& reader, const Cursor& cursor) const;
   // How far `reader` may go over a connection that has not read its queue (BROKER-53).
   [[nodiscard]] std::optional<QueueOffset> KnownProgress(const QueueReader& reader,
                                                          const Cursor* cursor) const;

@@ -68,7 +68,7 @@ Answer OffsetProcessor::AnswerOffset(const Request& request,
   };
   if (!start.is_open) {
     if (cursor == nullptr) return answer(start.at.value);
-    return answer(positions_.PositionOf(reader, *cursor));
+    return answer(positions_.TellPosition(reader, *cursor));
   }
   const ClientChannel* member = metadata_.clients().FindMemberOver(group, reader.connection);
   // Only push consumers say truly where they begin.

@@ -271,6 +271,22 @@ SIM_TEST(DifferingMembers, OneThatFoundsASetBeforeItsFirstPullGetsWhatThatSetTak
   EXPECT_THAT(late.PullRetries(), testing::Contains("A0"));
 }
 
+// MEMBERS-9. It comes back to its first set with the offset of the other one.
+SIM_TEST(DifferingMembers, OneThatTakesAQueueInAnotherSetAndReturnsGetsWhatItHasPassed) {
+  Rollout desk(ctx, sim);
+  TestMember other(desk, sim, "other");
+  other.Subscribe("A");
+  EXPECT_THAT(desk.old.Pull(), IsEmpty());
+  desk.PutAll({"A0", "B1"});
+  EXPECT_THAT(desk.fresh.Pull(), ElementsAre("B1"));
+  desk.fresh.Commit();
+  desk.old.Subscribe("A || B");
+  desk.old.TakeQueue();
+  desk.old.Subscribe("A");
+  EXPECT_THAT(desk.old.Pull(), IsEmpty());
+  EXPECT_THAT(desk.old.PullRetries(), ElementsAre("A0"));
+}
+
 // MEMBERS-7, BROKER-ADMIN-15.
 SIM_TEST(DifferingMembers, AllFollowAReset) {
   Rollout desk(ctx, sim);

@@ -18,6 +18,7 @@ namespace {
 constexpr seconds kSilentSetTimeout{45};
 constexpr minutes kUnusedActivityTimeout{2};
 constexpr size_t kMostReadings = 16;
+constexpr int64_t kNoSet = -1;
 constexpr size_t kMostParsedFilters = 1000;
 // Turns end when the slowest set has passed them. Beyond the first number the load is no longer
 // shifted, and beyond the second one the queue is divided anew.
@@ -295,6 +296,16 @@ void SharedQueues::NoteRead(const Queue& queue, const Reader& reader, int64_t ne
     activity.trusted_until = -1;
   }
   activity.readings.emplace_back(reader, next);
+}
+
+void SharedQueues::NoteQuery(const Queue& queue, uint64_t connection) {
+  const std::optional<Reader> reader = ReaderOver(queue, connection);
+  if (!reader.has_value()) return;
+  for (Reading& reading : ActivityOf(queue).readings) {
+    if (reading.reader.name == reader->name && reading.reader.set != reader->set) {
+      reading.reader.set = kNoSet;
+    }
+  }
 }
 
 bool SharedQueues::TakeCommit(const Queue& queue, uint64_t connection, int64_t offset) {

@@ -55,6 +55,9 @@ class SharedQueues {
   bool Follows(const Queue& queue, const Reader& reader, int64_t from);
   // The reader has got all messages of its set before `next`.
   void NoteRead(const Queue& queue, const Reader& reader, int64_t next);
+  // The reader has learnt its set's position, which says nothing about the set that it has read
+  // for.
+  void NoteQuery(const Queue& queue, uint64_t connection);
   // Whether an operator has moved the cursor since it has had these shares.
   bool WasMoved(const Queue& queue) { return ActivityOf(queue).was_moved; }
   // Another number after each change of owners. It is that of the change in the cursors' backlog.
