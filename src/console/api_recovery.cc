@@ -60,8 +60,8 @@ Json RecoverableToJson(const std::string& broker_name, const wire::Recoverable& 
                        {"notes", notes}});
 }
 
-// The entry that the path names, if it can still be recovered. A broker would also discard one that
-// has been recovered, and takes a repeated order as a success.
+// The entry that the path names, if it can still be recovered. A broker takes a repeated order
+// as a success.
 Checked<wire::Recoverable> FetchAvailable(Call& call, const BrokerState& master) {
   if (!master.up() || !master.master()) {
     return Refuse(504, fmt::format("{}: it has no master that responds", master.name),

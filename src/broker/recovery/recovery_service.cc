@@ -100,6 +100,10 @@ Answer RecoveryService::Discard(Context& ctx, Request& request) {
   RMQ_TRY(OperatorChange change, parts_.changes.Begin(ctx));
   RMQ_TRY(const RecoveryEntry entry, FindEntry(order.id, saved));
   if (entry.state == wire::kRecoveryDiscarded) return Report(request, order.id, saved);
+  // Saved records still have their files, which an operator may want to be rid of.
+  if (entry.state == wire::kRecoveryDone && !saved.has_value()) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("{} has been recovered", entry.id));
+  }
   RecoveriesChange update{.state = std::string(wire::kRecoveryDiscarded)};
   if (entry.is_running() && entry.progress.has_value() && entry.progress->makes_topic) {
     update.note = "The recovery was stopped. The topic may be closed, with permission 0.";

@@ -319,6 +319,9 @@ SIM_TEST(Recovery, RepeatedRequestsChangeNothing) {
   desk.Recover({id});
   desk.Recover({id});
   EXPECT_THAT(desk.Read(), ElementsAre("a"));
+  EXPECT_THAT(desk.Ask(OrderRequest(RequestCode::kDiscardRecoverable, {id})).remark,
+              HasSubstr("has been recovered"));
+  EXPECT_EQ(desk.Find(id).state, wire::kRecoveryDone);
 
   const std::string purged = desk.Purge();
   EXPECT_EQ(desk.Ask(OrderRequest(RequestCode::kDiscardRecoverable, {purged})).code, 0);
