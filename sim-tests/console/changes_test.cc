@@ -508,6 +508,22 @@ SIM_TEST(Reset, IsOneChangeAtEachReplicaGroupAndIsUndoneWhole) {
   EXPECT_THAT(committed(), ElementsAre("0", "0", "0", "0"));
 }
 
+// CONSOLE-12. No time gives the queues these offsets.
+SIM_TEST(Reset, ToOffsetsOfTheOperatorsChoiceIsOneChange) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "groups", R"({"name": "billing"})");
+  for (const int queue : {0, 1}) SendNumbered(s, 3, Scenario::Queue(queue));
+
+  desk.Call("PUT", "groups/billing/offsets",
+            R"({"queues": [{"topic": "orders", "broker": "broker-a", "queue": 0, "to": "1"},
+                           {"topic": "orders", "broker": "broker-a", "queue": 1, "to": "2"}]})");
+
+  EXPECT_THAT(desk.Get("groups/billing").Each("queueList", "committed"), ElementsAre("1", "2"));
+  EXPECT_THAT(desk.Get("recoverable").Each("items", "queues"), ElementsAre("2"));
+}
+
 // CONSOLE-12.
 SIM_TEST(Reset, ChangesNothingIfOneOfItsQueuesIsWrong) {
   Scenario s(ctx, sim, {});

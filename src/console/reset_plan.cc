@@ -8,6 +8,9 @@
 #include <utility>
 
 #include "client/admin/admin.h"
+#include "client/admin/admin_call.h"
+#include "wire/offset_bodies.h"
+#include "wire/offset_headers.h"
 
 namespace rmq::console {
 namespace {
@@ -61,50 +64,23 @@ Checked<void> CheckBounds(const TopicReset& reset, wire::TopicStatsTable& stats)
   return {};
 }
 
-// The time of the oldest message that the consumer group is to get next. If it gets none, this is
-// the moment after the newest message, so that the reset skips none that arrives meanwhile.
-std::optional<WallTime> TimeOfNextMessage(Call& call, const TopicReset& reset,
-                                          wire::TopicStatsTable& stats) {
-  int64_t newest = 0;
-  std::vector<QueueReset> unfinished;
-  for (const QueueReset& one : reset.queues) {
-    const wire::TopicOffset& bounds = stats.offset_table[one.queue];
-    newest = std::max(newest, bounds.last_update_timestamp);
-    if (one.to < bounds.max_offset) unfinished.push_back(one);
-  }
-  const auto read_next = [&](Context& ctx, const QueueReset& one) {
-    return client::ReadQueueSlice(ctx, *call.client, reset.master->address, one.queue, {one.to}, 1)
-        .transform([](const client::QueueSlice& slice) {
-          return slice.messages.empty() ? INT64_MAX : slice.messages.front()->store_time.ms;
-        });
-  };
-  int64_t time = newest + 1;
-  for (const Result<int64_t>& stored : client::AskEach(call.ctx, unfinished, read_next)) {
-    if (!stored.has_value()) return std::nullopt;
-    time = std::min(time, *stored);
-  }
-  return WallTime{time};
-}
-
-// A broker takes either one queue with an offset, or a whole topic with a time (BROKER-ADMIN-15).
-// Apache's brokers have no undo, and some of them leave a reset by time to the consumers.
-std::optional<WallTime> FindTimeOfReset(Call& call, const TopicReset& reset,
-                                        wire::TopicStatsTable& stats) {
-  const int32_t queue_count = ReadQueuesAt(*call.state, reset.topic, reset.master);
-  if (!reset.master->native || queue_count == 1 || std::ssize(reset.queues) != queue_count) {
-    return std::nullopt;
-  }
-  const std::optional<WallTime> time = TimeOfNextMessage(call, reset, stats);
-  if (!time.has_value()) return std::nullopt;
-  const auto fits = client::AskEach(
-      call.ctx, reset.queues, [&](Context& ctx, const QueueReset& one) -> Result<bool> {
-        RMQ_TRY(
-            const QueueOffset found,
-            client::FetchOffsetByTime(ctx, *call.client, reset.master->address, one.queue, *time));
-        return found.value == one.to;
-      });
-  const auto does_fit = [](const Result<bool>& one) { return one.value_or(false); };
-  return std::ranges::all_of(fits, does_fit) ? time : std::nullopt;
+// BROKER-ADMIN-15. Returns the queues that the broker has set.
+Result<wire::ResetOffsetBody> ResetTogether(Context& ctx, client::ClientInstance& client,
+                                            const std::string& group, const TopicReset& reset) {
+  const QueueReset& first = reset.queues.front();
+  wire::RemotingCommand request =
+      wire::MakeRequest(wire::RequestCode::kInvokeBrokerToResetOffset,
+                        wire::ResetOffsetRequestHeader{.group = group,
+                                                       .topic = reset.topic,
+                                                       .queue_id = first.queue.queue_id,
+                                                       .offset = first.to,
+                                                       .timestamp = client::kEndOfQueue.ms});
+  wire::ResetOffsetBody body;
+  for (const QueueReset& one : reset.queues) body.offset_table[one.queue] = one.to;
+  request.body = Bytes::Copy(wire::ToJson(body));
+  return client::AskForBody<wire::ResetOffsetBody>(
+      ctx, client, reset.master->address, std::move(request),
+      fmt::format("reset consumer group {} in topic {}", group, reset.topic));
 }
 
 }  // namespace
@@ -123,11 +99,10 @@ bool HasGroupAt(const GroupState& group, const BrokerState& broker) {
 Checked<std::vector<TopicReset>> PlanReset(Call& call, const GroupState& group,
                                            const std::vector<QueueReset>& queues) {
   RMQ_TRY(std::vector<TopicReset> resets, SplitByTopic(call, group, queues));
-  for (TopicReset& reset : resets) {
+  for (const TopicReset& reset : resets) {
     RMQ_TRY(wire::TopicStatsTable stats,
             client::FetchTopicStats(call.ctx, *call.client, reset.master->address, reset.topic));
     RMQ_TRY(CheckBounds(reset, stats));
-    reset.time = FindTimeOfReset(call, reset, stats);
   }
   return resets;
 }
@@ -140,14 +115,13 @@ Result<void> ApplyReset(Context& ctx, client::ClientInstance& client, const std:
   };
   for (const TopicReset& reset : plan) {
     if (reset.master != &master) continue;
-    if (reset.time.has_value()) {
-      RMQ_TRY(
-          client::ResetOffsetsByTime(ctx, client, master.address, group, reset.topic, *reset.time)
-              .transform_error(with_count));
-      done += reset.queues.size();
-      continue;
+    wire::ResetOffsetBody set;
+    if (master.native) {
+      RMQ_TRY(set, ResetTogether(ctx, client, group, reset).transform_error(with_count));
+      done += set.offset_table.size();
     }
     for (const QueueReset& one : reset.queues) {
+      if (set.offset_table.contains(one.queue)) continue;
       RMQ_TRY(client::ResetQueueOffset(ctx, client, master.address, group, one.queue, {one.to})
                   .transform_error(with_count));
       ++done;

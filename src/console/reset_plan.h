@@ -21,8 +21,6 @@ struct TopicReset {
   const BrokerState* master = nullptr;  // It points into the State of the call.
   std::string topic;
   std::vector<QueueReset> queues;
-  // One reset to this time gives all read queues their offsets. Empty: each takes a request.
-  std::optional<WallTime> time;
 };
 
 // The API's row that sets a queue to an offset.

@@ -998,6 +998,31 @@ SIM_TEST(GroupAdmin, SkipsABacklogThatIsInWork) {
   EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 5})), ResponseCode::kPullNotFound);
 }
 
+// BROKER-ADMIN-15.
+SIM_TEST(GroupAdmin, ResetsAllQueuesOfTheBodyOrNone) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  MakeGroup(client, broker, "G");
+  for (const int32_t queue_id : {0, 0, 1, 1}) Send(client, broker, {.queue_id = queue_id});
+  const auto reset = [&](const MessageQueue& second, int64_t offset) {
+    const wire::ResetOffsetBody body{{{{"T", "broker-a", 0}, 2}, {second, offset}}};
+    const KeyValues fields = {{"group", "G"},      {"topic", "T"},   {"isForce", "true"},
+                              {"timestamp", "-1"}, {"queueId", "0"}, {"offset", "2"}};
+    return client
+        .Ask(broker,
+             RawRequest(RequestCode::kInvokeBrokerToResetOffset, fields, wire::ToJson(body)))
+        .remark;
+  };
+  EXPECT_THAT(reset({"T", "broker-a", 1}, 3), HasSubstr("not in consume queue range"));
+  EXPECT_THAT(reset({"T", "broker-a", 4}, 0), HasSubstr("no read queue"));
+  EXPECT_THAT(reset({"U", "broker-a", 1}, 0), HasSubstr("no read queue"));
+  EXPECT_EQ(Committed(client, broker, "G", "T", 0), 0);
+  EXPECT_EQ(reset({"T", "broker-a", 1}, 1), "");
+  EXPECT_EQ(Committed(client, broker, "G", "T", 0), 2);
+  EXPECT_EQ(Committed(client, broker, "G", "T", 1), 1);
+}
+
 // BROKER-ADMIN-15: it waits for messages while it is reset.
 SIM_TEST(GroupAdmin, TellsAMemberOfAResetWhosePullIsHeld) {
   TestBroker broker(sim);

@@ -463,21 +463,25 @@ Answer GroupAdmin::CloneOffsets(Context& ctx, Request& request) {
 
 namespace {
 
-Result<QueueOffset> OffsetToResetTo(Context& ctx, store::MessageStore& store,
-                                    const wire::ResetOffsetRequestHeader& header,
-                                    int32_t queue_id) {
-  const QueueOffset min = store.MinOffset(header.topic, queue_id).value_or(QueueOffset{});
-  const QueueOffset max = store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
-  if (header.queue_id < 0 || header.offset.value_or(-1) == -1) {
-    if (header.timestamp < 0) return max;
-    return store.OffsetByTime(ctx, header.topic, queue_id, WallTime{header.timestamp},
-                              store::TimeBoundary::kLower);
-  }
-  const QueueOffset offset{*header.offset};
+Result<QueueOffset> CheckResetTarget(const store::MessageStore& store, std::string_view topic,
+                                     int32_t queue_id, QueueOffset offset) {
+  const QueueOffset min = store.MinOffset(topic, queue_id).value_or(QueueOffset{});
+  const QueueOffset max = store.MaxOffset(topic, queue_id).value_or(QueueOffset{});
   if (offset >= min && offset <= max) return offset;
   return Fail(ErrorCode::kInvalidArgument,
               fmt::format("Target offset {} not in consume queue range [{}-{}]", offset.value,
                           min.value, max.value));
+}
+
+Result<QueueOffset> OffsetToResetTo(Context& ctx, store::MessageStore& store,
+                                    const wire::ResetOffsetRequestHeader& header,
+                                    int32_t queue_id) {
+  if (header.queue_id >= 0 && header.offset.value_or(-1) != -1) {
+    return CheckResetTarget(store, header.topic, queue_id, QueueOffset{*header.offset});
+  }
+  if (header.timestamp < 0) return store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+  return store.OffsetByTime(ctx, header.topic, queue_id, WallTime{header.timestamp},
+                            store::TimeBoundary::kLower);
 }
 
 }  // namespace
@@ -502,6 +506,18 @@ Answer GroupAdmin::ResetOffsets(Context& ctx, Request& request) {
                                       header.queue_id, header.topic, queues));
   }
   wire::ResetOffsetBody body;
+  if (!request.command().body.empty()) {
+    RMQ_TRY(body, request.DecodeJson<wire::ResetOffsetBody>());
+  }
+  for (const auto& [queue, offset] : body.offset_table) {
+    if (queue.topic != header.topic || queue.broker_name != self_.config.broker_name ||
+        queue.queue_id < 0 || queue.queue_id >= queues) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("{} is no read queue of topic {} at this broker", ToString(queue),
+                              header.topic));
+    }
+    RMQ_TRY(CheckResetTarget(store_, queue.topic, queue.queue_id, QueueOffset{offset}));
+  }
   for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
     if (header.queue_id >= 0 && header.queue_id != queue_id) continue;
     RMQ_TRY(const QueueOffset offset, OffsetToResetTo(ctx, store_, header, queue_id));
