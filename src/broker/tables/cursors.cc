@@ -501,22 +501,23 @@ void Cursors::RemoveGroup(std::string_view group) {
   }
 }
 
-bool Cursors::ClampTo(const std::function<QueueOffset(std::string_view, int32_t)>& max,
-                      CommitLogOffset log_end) {
+Result<bool> Cursors::ClampTo(Context& ctx,
+                              const std::function<QueueOffset(std::string_view, int32_t)>& max,
+                              CommitLogOffset log_end) {
   RMQ_SIM_ASSERT(!is_master_);
-  std::vector<QueueKey> to_clamp;
-  for (const auto& [key, queues] : rows_) {
+  bool is_changed = false;
+  RMQ_TRY(ForEachInSteps(ctx, rows_, [&](const std::string& key, const Queues& queues) {
+    ctx.Spend(std::ssize(queues.by_id));
+    // An edit may remove the cursor, and with the last one the row.
+    std::vector<std::pair<int32_t, int64_t>> to_clamp;
     for (const auto& [id, cursor] : queues.by_id) {
       const int64_t end = max(TopicOfKey(key), id).value;
-      if (cursor.has_pending() || cursor.offset() > end) to_clamp.emplace_back(key, id);
+      if (cursor.has_pending() || cursor.offset() > end) to_clamp.emplace_back(id, end);
     }
-  }
-  bool is_changed = false;
-  for (const auto& [key, id] : to_clamp) {
-    EditLive(key, id, [&](Cursor& cursor) {
-      is_changed |= cursor.ClampTo(max(TopicOfKey(key), id).value, log_end.value);
-    });
-  }
+    for (const auto& [id, end] : to_clamp) {
+      EditLive(key, id, [&](Cursor& cursor) { is_changed |= cursor.ClampTo(end, log_end.value); });
+    }
+  }));
   RMQ_SOMETIMES("broker: a committed offset lies behind what survived", is_changed);
   return is_changed;
 }

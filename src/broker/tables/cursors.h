@@ -183,8 +183,9 @@ class Cursors final : public Table<OffsetsChange, OffsetsState> {
   // Takes back what lies beyond the end of its queue: the store may have lost a suffix that was
   // consumed already, and messages to come get the same offsets again (BROKER-51, museum M03).
   // False: nothing did.
-  bool ClampTo(const std::function<QueueOffset(std::string_view topic, int32_t queue_id)>& max,
-               CommitLogOffset log_end);
+  Result<bool> ClampTo(
+      Context& ctx, const std::function<QueueOffset(std::string_view topic, int32_t queue_id)>& max,
+      CommitLogOffset log_end);
   void RemoveGroup(std::string_view group);
   // POP-17: replaces all leases by `queues`, and takes their cursors back to their floors.
   void AdoptLeases(const std::vector<QueueChange>& queues);

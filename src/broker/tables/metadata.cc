@@ -195,7 +195,7 @@ Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
   must_save_ |= checkpoint_ > end;
   must_save_ |= floors_.ClampTo(end);
   must_save_ |= recoveries_.ClampTo(end);
-  must_save_ |= ClampOffsets();
+  RMQ_TRY(ClampOffsets(ctx));
   if (must_save_ || diverged) log_.ChangedOutsideLog();
   // Before the next record: a second crash must not find what was taken back here.
   if (must_save_) RMQ_TRY(SaveBeforeServing(ctx));
@@ -209,14 +209,17 @@ Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
 }
 
 // BROKER-51.
-bool Metadata::ClampOffsets() {
+Result<void> Metadata::ClampOffsets(Context& ctx) {
   const auto max = [&](std::string_view topic, int32_t queue_id) {
     // The store knows nothing of such queues.
     const wire::TopicConfig* config = topics_.Find(topic);
     if (config != nullptr && wire::HasBatchQueues(*config)) return QueueOffset{INT64_MAX};
     return store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
   };
-  return cursors_.ClampTo(max, store_.MaxCommitLogOffset());
+  const Result<bool> is_changed = cursors_.ClampTo(ctx, max, store_.MaxCommitLogOffset());
+  must_save_ |= is_changed.value_or(true);
+  RMQ_TRY(is_changed);
+  return {};
 }
 
 Result<runtime::Mutex::Guard> Metadata::LockChanges(Context& ctx) {

@@ -111,7 +111,7 @@ class Metadata {
   void SavePeriodically(Context& ctx);
   void SaveWhenTopicsChange(Context& ctx);
   void FlushOffsetsPeriodically(Context& ctx);
-  bool ClampOffsets();
+  Result<void> ClampOffsets(Context& ctx);
 
   runtime::Runtime& runtime_;
   const BrokerConfig& config_;
