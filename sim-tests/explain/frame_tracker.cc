@@ -22,7 +22,7 @@ using wire::RemotingCommand;
 constexpr char kTlsHandshakeRecord = 0x16;
 constexpr size_t kLongestId = 56;
 
-// " orders/3", from the fields that say what a request is about. V2 has short names (WIRE-30).
+// " orders/3", from the fields that say what a request is about. V2 has short names.
 std::string PlaceOf(const RemotingCommand& request) {
   const bool is_short = request.request_code() == wire::RequestCode::kSendMessageV2 ||
                         request.request_code() == wire::RequestCode::kSendBatchMessage;
