@@ -25,8 +25,10 @@ rmq_library(NAME client
     admin/drain.cc
     admin/group_tables.cc
     admin/move_messages.cc
+    admin/resend.cc
     admin/sites.cc
     admin/spread.cc
+    admin/survey_pages.cc
     consumer/allocation.cc
     consumer/concurrent_service.cc
     consumer/consumer_parts.cc

@@ -23,7 +23,7 @@ rmq_test(NAME console_findings_test SRCS server_findings_test.cc DEPS rmq::conso
 
 rmq_library(NAME console
   SRCS
-    access.cc apache_surveyor.cc audit.cc call.cc console.cc input.cc pages.cc poller.cc survey_pages.cc recordings.cc routes.cc
+    access.cc apache_surveyor.cc audit.cc call.cc console.cc input.cc pages.cc poller.cc recordings.cc routes.cc
     alerts.cc change_reader.cc clusters.cc masks.cc saved_lines.cc webhook.cc
     api_allocation.cc api_filter_steps.cc api_held.cc api_kv.cc api_proxies.cc api_retry_policy.cc api_store.cc
     openapi.cc shapes.cc status_keys.cc users.cc

@@ -2,7 +2,7 @@
 
 #include "base/text.h"
 #include "client/admin/admin.h"
-#include "client/answer_error.h"
+#include "client/admin/resend.h"
 #include "client/producer/queue_choice.h"
 #include "client/producer/send_request.h"
 #include "console/dead_letter_file.h"
@@ -19,38 +19,24 @@ namespace {
 constexpr int64_t kMostCopies = 1000;
 constexpr size_t kMostResent = 500;
 constexpr size_t kMostMarkRanges = 100'000;
-constexpr seconds kTimeToAskMembers{1};
 
 client::ProducerOptions ConsoleProducer() {
   // The broker's maxMessageSize decides.
   return {.group = "CONSOLE_PRODUCER", .max_message_size = wire::kMaxFrameSize};
 }
 
-struct StoredCopy {
-  wire::ResponseCode code = wire::ResponseCode::kSuccess;  // Any other: stored, but not yet safe.
-  Json row;
-};
-
-// Straight to the broker: a Producer's route may be half a minute old, and it would make a topic
-// that it does not find.
-Result<StoredCopy> SendTo(Call& call, const client::SendRequest& request, const MessageQueue& queue,
-                          bool waits) {
+// Returns the row of the copy.
+Result<Json> SendCopy(Call& call, const client::SendRequest& request, const MessageQueue& queue,
+                      bool waits) {
   const std::string& address = call.state->FindSource(queue.broker_name)->address;
-  RMQ_TRY(const auto answer, call.client->Call(call.ctx, address, request.For(queue)));
-  using Code = wire::ResponseCode;
-  const Code code = answer.response_code();
-  if (code != Code::kSuccess && code != Code::kFlushDiskTimeout &&
-      code != Code::kFlushSlaveTimeout && code != Code::kSlaveNotAvailable) {
-    return Fail(client::AnswerError("send to " + queue.broker_name, answer));
-  }
-  RMQ_TRY(const auto stored, wire::DecodeHeader<wire::SendMessageResponseHeader>(answer));
-  const MessageQueue at{queue.topic, queue.broker_name, stored.queue_id};
-  return StoredCopy{
-      code, Json::Object(
-                {{"id", request.msg_id},
-                 {"offsetId", stored.msg_id},
-                 {"place", waits ? Json() : Json(PlaceOf(at, {stored.queue_offset}))},
-                 {"status", code == Code::kSuccess ? "SEND_OK" : wire::ResponseCodeName(code)}})};
+  RMQ_TRY(const client::StoredCopy copy,
+          client::SendToBroker(call.ctx, *call.client, address, request, queue));
+  const MessageQueue at{queue.topic, queue.broker_name, copy.header.queue_id};
+  const bool is_safe = copy.code == wire::ResponseCode::kSuccess;
+  return Json::Object({{"id", request.msg_id},
+                       {"offsetId", copy.header.msg_id},
+                       {"place", waits ? Json() : Json(PlaceOf(at, {copy.header.queue_offset}))},
+                       {"status", is_safe ? "SEND_OK" : wire::ResponseCodeName(copy.code)}});
 }
 
 Reply SendCopies(Call& call, const client::Message& message, int64_t count) {
@@ -81,12 +67,12 @@ Reply SendCopies(Call& call, const client::Message& message, int64_t count) {
     const MessageQueue& queue = message.sharding_key.empty()
                                     ? queues[turn++ % queues.size()]
                                     : client::QueueForKey(queues, message.sharding_key);
-    const Result<StoredCopy> copy = SendTo(call, request, queue, waits);
+    const Result<Json> copy = SendCopy(call, request, queue, waits);
     if (!copy.has_value()) {
       return Fail(done == 0 ? copy.error()
                             : WithContext(copy.error(), fmt::format("after {} messages", done)));
     }
-    sent.Push(copy->row);
+    sent.Push(*copy);
   }
   return Json::Object({{"sent", sent}});
 }
@@ -123,53 +109,25 @@ Result<int64_t> ReadMessageFields(Input& input, client::Message& message) {
   return count;
 }
 
-// POP-17: a group pops this topic once it has an offset there. A reset is durable, unlike a commit.
-Checked<std::string> PreparePopRetryTopic(Call& call, const std::string& group,
-                                          const client::MessageExt& message) {
-  const MessageQueue queue{wire::PopRetryTopic(message.topic, group, /*version2=*/false),
-                           message.queue.broker_name, 0};
-  RMQ_TRY(const BrokerState* broker, call.Source(queue.broker_name));
-  if (!broker->native) {
-    return Refuse(409, "Apache's broker takes no resend for members that pop",
-                  "Copy the messages to their topic.");
-  }
-  if (const auto other = OtherOwnerOfPopRetries(*call.state, queue.topic, group)) {
-    return Refuse(409, fmt::format("{} also belongs to the consumer group {}", queue.topic, *other),
-                  "Copy the messages to their topic.");
-  }
-  RMQ_TRY(const auto offset,
-          client::FetchConsumerOffset(call.ctx, *call.client, broker->address, group, queue));
-  if (offset.has_value()) return queue.topic;
-  RMQ_TRY(client::CreateTopic(
-      call.ctx, *call.client, broker->address,
-      {.read_queue_nums = 1, .topic_name = queue.topic, .write_queue_nums = 1}));
-  RMQ_TRY(const QueueOffset end,
-          client::FetchMaxOffset(call.ctx, *call.client, broker->address, queue));
-  RMQ_TRY(client::ResetQueueOffset(call.ctx, *call.client, broker->address, group, queue, end));
-  return queue.topic;
-}
-
-// CONSOLE-13: into the group's retry topic, at once and with all its retries before it.
-Checked<void> Resend(Call& call, const std::string& group, bool pops, client::MessageExt message) {
-  message.topic = OriginOf(message);
-  message.reconsume_times = -1;
-  message.properties.Remove(wire::kPropertyReconsumeTime);
-  message.properties.Remove(wire::kPropertyMaxReconsumeTimes);
-  RMQ_TRY(auto request,
-          client::MakeRetryRequest(call.ctx, call.client->runtime(), ConsoleProducer(), message,
-                                   {.group = group, .delay_level = 1, .max_reconsume = 1}));
-  wire::Properties properties = wire::Properties::Parse(request.header.properties);
-  properties.Remove(wire::kPropertyDelayTimeLevel);
-  request.header.properties = properties.ToString();
-  if (pops) {
-    RMQ_TRY(request.header.topic, PreparePopRetryTopic(call, group, message));
-  }
-  const MessageQueue queue{request.header.topic, message.queue.broker_name, 0};
+// CONSOLE-13.
+Checked<void> Resend(Call& call, const std::string& group, bool pops,
+                     const client::MessageExt& message) {
+  RMQ_TRY(const BrokerState* broker, call.Source(message.queue.broker_name));
+  const client::ResendTarget target{.group = group,
+                                    .pops = pops,
+                                    .address = broker->address,
+                                    .is_ours = broker->native,
+                                    .other_owner = [&](std::string_view topic) {
+                                      return OtherOwnerOfPopRetries(*call.state, topic, group);
+                                    }};
+  RMQ_TRY(const client::PreparedResend resend,
+          client::PrepareResend(call.ctx, *call.client, ConsoleProducer(), target, message));
   // A poll may see the copy before its response is here.
-  call.poller->ExpectResends(queue, 1);
-  const Result<StoredCopy> sent = SendTo(call, request, queue, /*waits=*/false);
-  if (!sent.has_value()) call.poller->ExpectResends(queue, -1);
-  RMQ_TRY(const StoredCopy copy, sent);
+  call.poller->ExpectResends(resend.queue, 1);
+  const Result<client::StoredCopy> sent =
+      client::SendToBroker(call.ctx, *call.client, target.address, resend.request, resend.queue);
+  if (!sent.has_value()) call.poller->ExpectResends(resend.queue, -1);
+  RMQ_TRY(const client::StoredCopy copy, sent);
   if (copy.code == wire::ResponseCode::kSuccess) return {};
   return Refuse(502,
                 fmt::format("its copy is stored but may be lost ({}), so it stays open",
@@ -177,21 +135,14 @@ Checked<void> Resend(Call& call, const std::string& group, bool pops, client::Me
                 "");
 }
 
-// POP-9: a member may pop in order although its group is not orderly. Only the member can tell.
-bool PopsInOrder(Call& call, const GroupState& group) {
-  const auto is_orderly = [](const GroupState::Part& part) { return part.row->settings.orderly; };
-  if (std::ranges::any_of(group.parts, is_orderly)) return true;
-  Context brief = call.ctx.WithTimeout(kTimeToAskMembers);
-  const auto pops_in_order = [&](const wire::SurveyedMember* member) {
-    std::string client_id = member->client_id;
-    const Checked<const BrokerState*> broker = BrokerOfMember(group, client_id);
-    if (!broker.has_value()) return false;
-    auto info =
-        client::FetchConsumerRunningInfo(brief, *call.client, (*broker)->address,
-                                         std::string(group.name), client_id, /*with_stacks=*/false);
-    return info.has_value() && info->properties["PROP_CONSUMEORDERLY"] == "true";
-  };
-  return !group.members.empty() && std::ranges::all_of(group.members, pops_in_order);
+Checked<void> CheckPopsWithoutOrder(Call& call, const GroupState& group) {
+  std::vector<client::GroupAtBroker> parts;
+  for (const GroupState::Part& part : group.parts) {
+    parts.push_back({part.broker->up() ? part.broker->address : "", &*part.row});
+  }
+  const Result<void> checked = client::CheckPopsWithoutOrder(call.ctx, *call.client, parts);
+  if (checked.has_value()) return {};
+  return Refuse(409, checked.error().message(), "Copy the messages to their topic.");
 }
 
 // Whether the dead letter was changed; false if it is skipped.
@@ -306,10 +257,7 @@ Reply PostResend(Call& call) {
   call.Renew();  // The group may have begun to pop since the last poll.
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
   const bool pops = IsPop(group->consume_type);
-  if (pops && PopsInOrder(call, *group)) {
-    return Refuse(409, "members that pop in order read no retry topic",
-                  "Copy the messages to their topic.");
-  }
+  if (pops) RMQ_TRY(CheckPopsWithoutOrder(call, *group));
   RMQ_TRY(CheckRoomForMarks(call));
   return ChangeDeadLetters(call, places, [&](const client::MessageExt& message) -> Checked<bool> {
     if (call.dead_letters->Find(message) != DeadLetterMark::kOpen) return false;

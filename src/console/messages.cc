@@ -68,25 +68,12 @@ Json MessageJson(const client::MessageExt& message, size_t most_body_bytes) {
                        {"truncated", cut}});
 }
 
-std::string OriginOf(const client::MessageExt& message) {
-  const wire::Properties& properties = message.properties;
-  std::string_view topic = DestinationOf(message);
-  if (!wire::IsRetryOrDlqTopic(topic)) return std::string(topic);
-  topic = properties.Find(wire::kPropertyDlqOriginTopic).value_or(topic);
-  return std::string(properties.Find(wire::kPropertyRetryTopic).value_or(topic));
-}
-
 wire::Properties OwnPropertiesOf(const client::MessageExt& message) {
   wire::Properties own;
   for (const auto [name, value] : message.properties) {
     if (!IsAddedOnTheWay(name)) own.Set(name, value);
   }
   return own;
-}
-
-std::string_view DestinationOf(const client::MessageExt& copy) {
-  if (!wire::IsSystemTopic(copy.queue.topic)) return copy.queue.topic;
-  return copy.properties.Find(wire::kPropertyRealTopic).value_or(copy.queue.topic);
 }
 
 bool IsUncommitted(const client::MessageExt& copy) {

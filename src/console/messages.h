@@ -5,12 +5,16 @@
 #include <string>
 
 #include "client/admin/admin.h"
+#include "client/admin/message_origin.h"
 #include "console/call.h"
 #include "console/masks.h"
 #include "filter/sql_expression.h"
 #include "filter/tag_expression.h"
 
 namespace rmq::console {
+
+using client::DestinationOf;
+using client::OriginOf;
 
 inline constexpr size_t kBodyInLists = 1 << 10;
 inline constexpr size_t kBodyAlone = 1 << 20;
@@ -21,12 +25,8 @@ inline std::string PlaceOf(const client::MessageExt& message) {
   return PlaceOf(message.queue, message.queue_offset);
 }
 Json MessageJson(const client::MessageExt& message, size_t most_body_bytes);
-// The topic that it was sent to, also if it waits, is retried or is dead.
-std::string OriginOf(const client::MessageExt& message);
 // The properties that the sender has set, apart from tag, keys, message group and delay.
 wire::Properties OwnPropertiesOf(const client::MessageExt& message);
-// Of a copy that waits in a topic of the system, the topic where it will go; else its own.
-std::string_view DestinationOf(const client::MessageExt& copy);
 // Whether it is a half message, or the copy of one that was given up.
 bool IsUncommitted(const client::MessageExt& copy);
 // A recall is a message in the timer topic with the id of the one that it takes back.

@@ -3,8 +3,8 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_call.h"
 #include "client/admin/admin_targets.h"
+#include "client/admin/survey_pages.h"
 #include "client/answer_error.h"
-#include "console/survey_pages.h"
 
 namespace rmq::console {
 namespace {
@@ -176,11 +176,11 @@ Result<Observation> Poller::AskNameServer(Context& ctx, const std::string& addre
 
 Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, Server& server) {
   const bool hurry = std::exchange(server.hurry, false);
-  RMQ_TRY(const auto answer, AskForSurvey(ctx, client_, address, server.version));
+  RMQ_TRY(const auto answer, client::AskForSurvey(ctx, client_, address, server.version));
   Observation seen;
   if (answer.ext_fields.Find(wire::kSurveyField).has_value()) {
     server.apache.reset();
-    RMQ_TRY(seen.survey, ReadSurvey(ctx, client_, address, answer));
+    RMQ_TRY(seen.survey, client::ReadSurvey(ctx, client_, address, answer));
   } else {
     RMQ_TRY(auto status, wire::FromJson<wire::KVTable>(answer.body));
     if (server.apache == nullptr)

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string_view>
 
+#include "client/admin/resend.h"
 #include "console/state.h"
 #include "wire/heartbeat_data.h"
-#include "wire/name_rules.h"
 
 namespace rmq::console {
 
@@ -16,15 +16,14 @@ inline bool IsPop(int32_t consume_type) {
   return consume_type == static_cast<int32_t>(wire::ConsumeType::kPop);
 }
 
-// MSG-64: %RETRY%a_b_c may hold the retries of the group a, a_b or a_b_c.
+// Another consumer group whose retries `topic` may hold (MSG-64).
 inline std::optional<std::string_view> OtherOwnerOfPopRetries(const State& state,
                                                               std::string_view topic,
                                                               std::string_view group) {
+  const auto exists = [&](std::string_view name) { return state.FindTopic(name) != nullptr; };
   for (const GroupState& other : state.groups) {
-    if (other.name == group) continue;
-    const std::string_view origin = wire::NormalTopic(topic, other.name);
-    const bool pops_it = origin != topic && state.FindTopic(origin) != nullptr;
-    if (pops_it || topic == wire::RetryTopic(other.name)) return other.name;
+    if (other.name != group && client::MayOwnRetryTopic(other.name, topic, exists))
+      return other.name;
   }
   return std::nullopt;
 }

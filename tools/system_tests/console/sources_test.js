@@ -81,6 +81,7 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
     "client/admin/drain",
     "client/admin/group_tables",
     "client/admin/move_messages",
+    "client/admin/resend",
     "client/admin/spread",
     "client/admin/admin_targets",
     "filter/sql_builder",

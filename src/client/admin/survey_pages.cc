@@ -1,4 +1,4 @@
-#include "console/survey_pages.h"
+#include "client/admin/survey_pages.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 
 #include "client/admin/admin_call.h"
 
-namespace rmq::console {
+namespace rmq::client {
 namespace {
 
 constexpr int kMostSurveyPages = 1000;
@@ -42,22 +42,21 @@ class JoinedRows {
 
 Result<wire::BrokerSurvey> DecodePage(Context& ctx, const wire::RemotingCommand& response) {
   Result<wire::BrokerSurvey> page;
-  ctx.executor().Offload(ctx, [&] {
-    page = wire::FromJson<wire::BrokerSurvey>(response.body, client::kAdminJsonLimits);
-  });
+  ctx.executor().Offload(
+      ctx, [&] { page = wire::FromJson<wire::BrokerSurvey>(response.body, kAdminJsonLimits); });
   return page;
 }
 
 }  // namespace
 
-Result<wire::RemotingCommand> AskForSurvey(Context& ctx, client::ClientInstance& client,
+Result<wire::RemotingCommand> AskForSurvey(Context& ctx, ClientInstance& client,
                                            const std::string& address, const std::string& version) {
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kGetBrokerRuntimeInfo);
   request.ext_fields.Set(wire::kSurveyField, version.empty() ? "none" : version);
-  return client::AskServer(ctx, client, address, std::move(request), "status");
+  return AskServer(ctx, client, address, std::move(request), "status");
 }
 
-Result<wire::BrokerSurvey> ReadSurvey(Context& ctx, client::ClientInstance& client,
+Result<wire::BrokerSurvey> ReadSurvey(Context& ctx, ClientInstance& client,
                                       const std::string& address,
                                       const wire::RemotingCommand& response) {
   JoinedRows<wire::SurveyedTopic> topics;
@@ -89,4 +88,4 @@ Result<wire::BrokerSurvey> ReadSurvey(Context& ctx, client::ClientInstance& clie
   return page;
 }
 
-}  // namespace rmq::console
+}  // namespace rmq::client
