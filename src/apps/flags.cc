@@ -77,7 +77,7 @@ class FlagParser {
       return Fail(ErrorCode::kInvalidArgument,
                   fmt::format("Option takes no argument: {}", NameOf(flag)));
     }
-    values_.values_.insert_or_assign(std::string(flag.long_name), std::string(value));
+    values_.values_[std::string(flag.long_name)].emplace_back(value);
     return {};
   }
 
@@ -122,8 +122,13 @@ class FlagParser {
 };
 
 std::string_view FlagValues::Get(std::string_view long_name) const {
+  const std::span<const std::string> all = GetAll(long_name);
+  return all.empty() ? std::string_view() : all.back();
+}
+
+std::span<const std::string> FlagValues::GetAll(std::string_view long_name) const {
   const auto found = values_.find(long_name);
-  return found == values_.end() ? std::string_view() : found->second;
+  return found == values_.end() ? std::span<const std::string>() : found->second;
 }
 
 Result<FlagValues> ParseFlags(std::span<const Flag> flags,

@@ -32,12 +32,14 @@ class FlagValues {
   bool Has(std::string_view long_name) const { return values_.contains(long_name); }
   // The last one given; empty if there is none.
   std::string_view Get(std::string_view long_name) const;
+  // Each one given, in order.
+  std::span<const std::string> GetAll(std::string_view long_name) const;
   // What is no flag, in order.
   const std::vector<std::string>& arguments() const { return arguments_; }
 
  private:
   friend class FlagParser;
-  std::map<std::string, std::string, std::less<>> values_;  // by long name
+  std::map<std::string, std::vector<std::string>, std::less<>> values_;  // by long name
   std::vector<std::string> arguments_;
 };
 
