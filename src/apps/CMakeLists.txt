@@ -1,5 +1,5 @@
 # What the programs share.
-rmq_library(NAME apps SRCS daemon.cc flags.cc java_options.cc process_stats.cc program.cc
+rmq_library(NAME apps SRCS daemon.cc flags.cc java_options.cc process_stats.cc program.cc standard_streams.cc
             DEPS rmq::config rmq::real rmq::tls)
 rmq_library(NAME broker_launch SRCS broker_launch.cc proxy_thread.cc DEPS rmq::apps rmq::broker rmq::proxy)
 rmq_library(NAME standalone SRCS demo.cc example_topics.cc standalone.cc

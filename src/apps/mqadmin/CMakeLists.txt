@@ -18,8 +18,11 @@ rmq_library(NAME mqadmin_commands
     completion.cc
     controllers.cc
     exports.cc
+    follow.cc
     groups.cc
     ha_verdict.cc
+    line_reader.cc
+    line_sender.cc
     lite.cc
     lookups.cc
     member_differences.cc
@@ -30,6 +33,7 @@ rmq_library(NAME mqadmin_commands
     output.cc
     progress.cc
     queries.cc
+    queue_ranges.cc
     reading.cc recovery.cc
     scaling.cc
     sending.cc
@@ -43,6 +47,6 @@ rmq_library(NAME mqadmin_commands
   DEPS rmq::apps rmq::client rmq::cluster_file rmq::config)
 rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)
 rmq_test(NAME mqadmin_test
-  SRCS access_test.cc controllers_test.cc ha_verdict_test.cc recovery_test.cc
+  SRCS access_test.cc controllers_test.cc follow_test.cc ha_verdict_test.cc line_sender_test.cc recovery_test.cc
     cluster_file/parse_test.cc cluster_file/plan_test.cc
-  DEPS rmq::mqadmin_commands rmq::controller rmq::sim)
+  DEPS rmq::mqadmin_commands rmq::client_fakes rmq::controller rmq::sim)

@@ -177,6 +177,7 @@ Result<Arguments> Arguments::Parse(const Subcommand& subcommand,
       return Fail(ErrorCode::kInvalidArgument, BothNames(option) + " is missing");
     }
     RMQ_TRY(arguments.values_[KeyOf(option)], Check(option, given->Get(option.long_name), clock));
+    arguments.values_[KeyOf(option)].all_texts.assign_range(given->GetAll(option.long_name));
     has_either = has_either || option.need == kEither;
     arguments.names_server_address_ |= option.takes == kAddress || option.takes == kAddresses;
   }
@@ -191,6 +192,11 @@ Result<Arguments> Arguments::Parse(const Subcommand& subcommand,
 std::string Arguments::Text(std::string_view flag, std::string_view fallback) const {
   const auto found = values_.find(flag);
   return found == values_.end() ? std::string(fallback) : found->second.text;
+}
+
+std::vector<std::string> Arguments::Texts(std::string_view flag) const {
+  const auto found = values_.find(flag);
+  return found == values_.end() ? std::vector<std::string>() : found->second.all_texts;
 }
 
 int64_t Arguments::Number(std::string_view flag, int64_t fallback) const {

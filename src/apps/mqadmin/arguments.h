@@ -27,6 +27,8 @@ class Arguments {
 
   bool Has(std::string_view flag) const { return values_.contains(flag); }
   std::string Text(std::string_view flag, std::string_view fallback = {}) const;
+  // Each value of a flag that may be repeated, unchecked and in order.
+  std::vector<std::string> Texts(std::string_view flag) const;
   // Of kNumber, and of kTime in milliseconds.
   int64_t Number(std::string_view flag, int64_t fallback = 0) const;
   int32_t Count(std::string_view flag, int32_t fallback = 0) const {
@@ -44,6 +46,7 @@ class Arguments {
   struct Value {
     std::string text;
     int64_t number = 0;
+    std::vector<std::string> all_texts;
   };
   static Result<Value> Check(const Option& option, std::string_view text,
                              const runtime::Clock& clock);

@@ -6,6 +6,7 @@
 #include "apps/java_options.h"
 #include "apps/mqadmin/mqadmin.h"
 #include "apps/program.h"
+#include "apps/standard_streams.h"
 #include "real/read_stream.h"
 #include "real/real_runtime.h"
 
@@ -20,6 +21,7 @@ void WriteTo(std::FILE* stream, std::string_view text) {
 
 int main(int argc, char** argv) {
   rmq::apps::OpenStandardStreams();
+  rmq::apps::EndOnBrokenPipe();
   ::umask(S_IRWXG | S_IRWXO);  // ACCESS-84: it saves bodies and exports, by default in /tmp.
   rmq::mqadmin::Shell shell{.arguments = rmq::apps::Arguments(argc, argv),
                             .name_servers = rmq::apps::Environment("NAMESRV_ADDR"),
@@ -29,6 +31,9 @@ int main(int argc, char** argv) {
   shell.read = [](const std::string& path, size_t max_bytes) {
     return rmq::real::ReadStream(path == "-" ? "/dev/stdin" : path, max_bytes);
   };
+  shell.in = rmq::apps::ReadStandardInput;
+  shell.out_is_open = rmq::apps::CheckStandardOutput;
+  shell.out_is_terminal = rmq::apps::IsStandardOutputATerminal();
   shell.credentials = rmq::apps::CredentialsFromEnvironment();
   if (const std::string home = rmq::apps::FindApachePlaces().home; !home.empty()) {
     shell.tools_file = home + "/conf/tools.yml";

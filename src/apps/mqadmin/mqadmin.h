@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,12 @@ struct Shell {
   std::function<std::string(const std::string&)> environment;
   // Reads a file or a pipe of at most so many bytes. If it is empty, the runtime's files are read.
   std::function<Result<std::string>(const std::string&, size_t)> read;
+  // Waits for some bytes of stdin, and returns their number, or 0 at its end. If it is empty, so is
+  // stdin.
+  std::function<Result<size_t>(Context&, std::span<char>)> in;
+  // Whether `out` still reaches a reader. If it is empty, `out` always does.
+  std::function<bool()> out_is_open;
+  bool out_is_terminal = false;
 };
 
 // Returns the exit code: 0 done, 1 failed in whole or in part, 2 wrong usage, 3 a comparison has

@@ -33,6 +33,12 @@ void Output::PrintLines(std::string_view text) {
   while (!text.empty()) Print("{}\n", TakePart(text, '\n'));
 }
 
+void Output::PrintBody(std::string_view body) {
+  if (shell_.out_is_terminal) return Print("{}\n", body);
+  Append(body);
+  Append("\n");
+}
+
 void Output::Row(const Json& row) {
   if (!json_) return;
   Append(std::exchange(state_, kInArray) == kInArray ? ",\n" : "[\n");

@@ -53,6 +53,8 @@ class Output {
   }
   // Text of several lines, each made Printable.
   void PrintLines(std::string_view text);
+  // A message's body and a line break. Only a terminal gets it Printable (MQADMIN-5).
+  void PrintBody(std::string_view body);
   // The next element of the array that the output is.
   void Row(std::initializer_list<Cell> cells) { Row(JsonObject(cells)); }
   void Row(const Json& row);

@@ -2,88 +2,20 @@
 
 #include <algorithm>
 
+#include "apps/mqadmin/follow.h"
 #include "apps/mqadmin/messages.h"
+#include "apps/mqadmin/queue_ranges.h"
 #include "filter/tag_expression.h"
 #include "wire/message.h"
+#include "wire/message_sys_flag.h"
 
 namespace rmq::mqadmin {
 namespace {
 
 using client::MessageExt;
 
-constexpr int32_t kMessagesAtATime = 32;
 constexpr int64_t kConsumedByDefault = 128;
-
-// The part of a queue that is to be read.
-struct Stretch {
-  BrokerNode broker;
-  MessageQueue queue;
-  QueueOffset begin;
-  QueueOffset end;
-};
-
-// The flags that choose what is read; empty where a subcommand has none.
-struct ChoiceFlags {
-  std::string_view broker_name;
-  std::string_view queue_id;
-  std::string_view since;
-};
-
-Result<std::vector<Stretch>> StretchesAt(Context& ctx, Session& s, const BrokerNode& broker,
-                                         ChoiceFlags flags) {
-  const std::string topic = s.args.Text("t");
-  RMQ_TRY(const auto stats, client::FetchTopicStats(ctx, s.client(), broker.address, topic));
-  std::vector<Stretch> stretches;
-  for (const auto& [queue, offsets] : stats.offset_table) {
-    if (s.args.Count(flags.queue_id, queue.queue_id) != queue.queue_id) continue;
-    Stretch stretch{broker, queue, {offsets.min_offset}, {offsets.max_offset}};
-    for (const auto& [flag, bound] :
-         {std::pair(flags.since, &stretch.begin), {"e", &stretch.end}}) {
-      if (!s.args.Has(flag) || s.args.Number(flag) < 0) continue;
-      RMQ_TRY(*bound, client::FetchOffsetByTime(ctx, s.client(), broker.address, queue,
-                                                {s.args.Number(flag)}));
-    }
-    stretches.push_back(std::move(stretch));
-  }
-  if (!stretches.empty() || !s.args.Has(flags.queue_id)) return stretches;
-  return Fail(ErrorCode::kNotFound,
-              fmt::format("topic {} has no queue {}", topic, s.args.Count(flags.queue_id)));
-}
-
-Result<std::vector<Stretch>> ChooseStretches(Context& ctx, Session& s, ChoiceFlags flags) {
-  Brokers brokers(1);
-  if (s.args.Has(flags.broker_name)) {
-    RMQ_TRY(brokers.front(),
-            s.OfTopicByName(ctx, s.args.Text("t"), s.args.Text(flags.broker_name)));
-  } else {
-    // A light queue has no route.
-    RMQ_TRY(brokers, s.OfTopic(ctx, s.args.Text("l", s.args.Text("t"))));
-  }
-  std::vector<Stretch> all;
-  for (const auto& [broker, stretches] :
-       s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
-         return StretchesAt(own, s, asked, flags);
-       })) {
-    all.insert(all.end(), stretches.begin(), stretches.end());
-  }
-  return all;
-}
-
-// Calls `take` with one slice after the other, none of them empty. A failure is reported.
-void ReadStretch(Context& ctx, Session& s, const Stretch& stretch, const std::string& tags,
-                 const std::function<void(const client::QueueSlice&)>& take) {
-  for (QueueOffset at = stretch.begin; at < stretch.end && !s.IsSilent(stretch.broker);) {
-    const auto count = static_cast<int32_t>(std::min<int64_t>(stretch.end - at, kMessagesAtATime));
-    auto slice = client::ReadQueueSlice(ctx, s.client(), stretch.broker.address, stretch.queue, at,
-                                        count, tags);
-    if (!slice.has_value()) return s.Failed(stretch.broker, slice.error());
-    std::erase_if(slice->messages,
-                  [&](const auto& message) { return message->queue_offset >= stretch.end; });
-    if (!slice->messages.empty()) take(*slice);
-    if (slice->next <= at) return;
-    at = slice->next;
-  }
-}
+constexpr int32_t kBodiesAtATime = 1024;
 
 wire::StoredMessage RecordOf(const client::QueueSlice& slice, const MessageExt& message) {
   for (Slice rest = slice.records.view(); !rest.empty();) {
@@ -139,11 +71,11 @@ Result<void> CheckCharsetAndTags(const Session& s) {
 
 Result<void> PrintMessages(Context& ctx, Session& s) {
   RMQ_TRY(CheckCharsetAndTags(s));
-  RMQ_TRY(const auto stretches, ChooseStretches(ctx, s, {.since = "b"}));
-  for (const Stretch& stretch : stretches) {
-    s.out.Print("minOffset={}, maxOffset={}, {}\n", stretch.begin.value, stretch.end.value,
-                JavaQueue(stretch.queue));
-    ReadStretch(ctx, s, stretch, s.args.Text("s", "*"), [&](const client::QueueSlice& slice) {
+  RMQ_TRY(const auto ranges, ChooseRanges(ctx, s, s.args.Text("t"), {.since = "b"}));
+  for (const QueueRange& range : ranges) {
+    s.out.Print("minOffset={}, maxOffset={}, {}\n", range.begin.value, range.end.value,
+                JavaQueue(range.queue));
+    ReadRange(ctx, s, range, s.args.Text("s", "*"), [&](const client::QueueSlice& slice) {
       PrintSlice(s, slice, s.args.Text("c", "UTF-8"), s.args.Bool("d", true));
     });
     s.out.Print("{:-<56}\n", "");
@@ -153,13 +85,13 @@ Result<void> PrintMessages(Context& ctx, Session& s) {
 
 Result<void> PrintQueue(Context& ctx, Session& s) {
   RMQ_TRY(CheckCharsetAndTags(s));
-  RMQ_TRY(const auto stretches, ChooseStretches(ctx, s, {"a", "i", "b"}));
+  RMQ_TRY(const auto ranges, ChooseRanges(ctx, s, s.args.Text("t"), {"a", "i", "b"}));
   const bool counts = s.args.Bool("f");
   const bool prints = s.args.Bool("p");
   if (!counts && !prints) s.out.Note("nothing is shown without -p true or -f true");
   std::map<std::string, int64_t> by_tag;
-  for (const Stretch& stretch : stretches) {
-    ReadStretch(ctx, s, stretch, s.args.Text("s", "*"), [&](const client::QueueSlice& slice) {
+  for (const QueueRange& range : ranges) {
+    ReadRange(ctx, s, range, s.args.Text("s", "*"), [&](const client::QueueSlice& slice) {
       if (prints) PrintSlice(s, slice, s.args.Text("c", "UTF-8"), s.args.Bool("d"));
       for (const client::MessagePtr& message : slice.messages) {
         if (counts && !message->tags().empty()) ++by_tag[std::string(message->tags())];
@@ -175,30 +107,82 @@ Result<void> PrintQueue(Context& ctx, Session& s) {
   return {};
 }
 
+void PrintBodyOf(Session& s, const MessageExt& message) {
+  if ((message.sys_flag & wire::kCompressedFlag) == 0) return s.out.PrintBody(message.body.text());
+  s.out.Report(Error(ErrorCode::kCorruption,
+                     fmt::format("the body of message {} can't be decompressed", message.msg_id)));
+}
+
+// MQADMIN-33: each message takes one line.
+void PrintFollowed(Session& s, const MessageExt& message) {
+  if (s.args.Has("bodyOnly")) return PrintBodyOf(s, message);
+  if (s.out.json()) return s.out.Whole(MessageJson(message, message.body.text()));
+  s.out.Print("MSGID: {} QUEUE: {}/{} OFFSET: {} PROPERTIES: {} BODY: {}\n", message.msg_id,
+              message.queue.broker_name, message.queue.queue_id, message.queue_offset.value,
+              JavaProperties(message), message.body.text());
+}
+
+Result<void> FollowMessages(Context& ctx, Session& s) {
+  FollowOptions options{.topic = s.args.Text("t"),
+                        .broker_name = s.args.Text("b"),
+                        .first_offset = {s.args.Number("o")},
+                        .count = s.args.Number("c", INT64_MAX)};
+  if (s.args.Has("i")) options.queue_id = s.args.Count("i");
+  if (s.args.Number("s", -1) >= 0) options.since = WallTime{s.args.Number("s")};
+  return FollowTopic(ctx, s, options,
+                     [&](const MessageExt& message) { PrintFollowed(s, message); });
+}
+
+void PrintBodies(Context& ctx, Session& s, const QueueRange& range) {
+  const auto print = [&](const client::QueueSlice& slice) {
+    for (const client::MessagePtr& message : slice.messages) PrintBodyOf(s, *message);
+  };
+  ReadRange(ctx, s, range, "*", print, kBodiesAtATime);
+}
+
+// Apache's lines. `is_cut` says that the queue has more messages than -c allows.
+void PrintConsumed(Context& ctx, Session& s, const QueueRange& range, bool is_cut) {
+  if (is_cut) {
+    s.out.Print("The older {} message of the {} queue will be provided\n", range.end - range.begin,
+                range.queue.queue_id);
+  }
+  ReadRange(ctx, s, range, "*", [&](const client::QueueSlice& slice) {
+    s.out.Print("Consume ok\n");
+    PrintSlice(s, slice, "UTF-8", /*with_body=*/true);
+  });
+  if (is_cut || s.IsSilent(range.broker)) return;
+  s.out.Print("{} print msg finished. status=NO_NEW_MSG, offset={}\n", JavaQueue(range.queue),
+              range.end.value);
+}
+
+Result<void> CheckConsumeFlags(const Arguments& arguments) {
+  const auto refuse = [](const char* why) { return Fail(ErrorCode::kInvalidArgument, why); };
+  if (arguments.Has("i") && !arguments.Has("b")) return refuse("-i needs -b (--brokerName)");
+  if (arguments.Has("o") && !arguments.Has("i")) return refuse("-o needs -i (--queueId)");
+  if (arguments.Has("bodyOnly") && arguments.Has("json"))
+    return refuse("give --bodyOnly or --json, not both");
+  if (arguments.Has("follow") && arguments.Has("e"))
+    return refuse("give --follow or -e (--endTimestamp), not both");
+  return {};
+}
+
 Result<void> ConsumeMessages(Context& ctx, Session& s) {
-  if (s.args.Has("i") && !s.args.Has("b"))
-    return Fail(ErrorCode::kInvalidArgument, "-i needs -b (--brokerName)");
-  if (s.args.Has("o") && !s.args.Has("i"))
-    return Fail(ErrorCode::kInvalidArgument, "-o needs -i (--queueId)");
-  int64_t left = s.args.Number("c", kConsumedByDefault);
-  RMQ_TRY(auto stretches, ChooseStretches(ctx, s, {"b", "i", "s"}));
-  for (Stretch& stretch : stretches) {
+  RMQ_TRY(CheckConsumeFlags(s.args));
+  if (s.args.Has("follow")) return FollowMessages(ctx, s);
+  const bool body_only = s.args.Has("bodyOnly");
+  int64_t left = s.args.Number("c", body_only ? INT64_MAX : kConsumedByDefault);
+  RMQ_TRY(auto ranges, ChooseRanges(ctx, s, s.args.Text("t"), {"b", "i", "s"}));
+  for (QueueRange& range : ranges) {
     if (left == 0) break;
-    stretch.begin = std::max(stretch.begin, QueueOffset{s.args.Number("o")});
-    const bool cut = stretch.end - stretch.begin > left;
-    if (cut) {
-      s.out.Print("The older {} message of the {} queue will be provided\n", left,
-                  stretch.queue.queue_id);
-      stretch.end = stretch.begin + left;
+    range.begin = std::max(range.begin, QueueOffset{s.args.Number("o")});
+    const bool is_cut = range.end - range.begin > left;
+    if (is_cut) range.end = range.begin + left;
+    left -= std::max<int64_t>(range.end - range.begin, 0);
+    if (body_only) {
+      PrintBodies(ctx, s, range);
+    } else {
+      PrintConsumed(ctx, s, range, is_cut);
     }
-    left -= std::max<int64_t>(stretch.end - stretch.begin, 0);
-    ReadStretch(ctx, s, stretch, "*", [&](const client::QueueSlice& slice) {
-      s.out.Print("Consume ok\n");
-      PrintSlice(s, slice, "UTF-8", /*with_body=*/true);
-    });
-    if (cut || s.IsSilent(stretch.broker)) continue;
-    s.out.Print("{} print msg finished. status=NO_NEW_MSG, offset={}\n", JavaQueue(stretch.queue),
-                stretch.end.value);
   }
   return {};
 }
@@ -238,10 +222,13 @@ Subject ReadingSubject() {
              {"d", "printBody", kBool, "print the bodies (default: false)"},
              {"f", "calculate", kBool, "count the messages by tag (default: false)"}}},
            {"consumeMessage",
-            "Print the first messages of a topic or a queue",
+            "Print the messages of a topic or a queue, or follow it",
             ConsumeMessages,
             {kTopicFlag,
-             {"c", "MessageNumber", kNumber, "the number of messages (default: 128)"},
+             {"c", "MessageNumber", kNumber,
+              "the number of messages (default: 128, or all with --bodyOnly or --follow)"},
+             {"", "follow", kNothing, "wait for new messages; with -s now, print only those"},
+             {"", "bodyOnly", kNothing, "print only the bodies, each followed by a line break"},
              {"b", "brokerName", kName, "read only from the broker with this name"},
              {"i", "queueId", kCount, "read only this queue; needs -b"},
              {"o", "offset", kNumber, "start at this offset; needs -i"},

@@ -1,6 +1,8 @@
 #include <algorithm>
 
+#include "apps/mqadmin/line_sender.h"
 #include "apps/mqadmin/messages.h"
+#include "apps/mqadmin/times.h"
 #include "wire/name_rules.h"
 
 namespace rmq::mqadmin {
@@ -26,6 +28,10 @@ double MsSince(Context& ctx, Tick began) {
 Result<client::SendOptions> TargetOf(const Session& s) {
   client::SendOptions options;
   const std::string broker = s.args.Text("b");
+  if (!broker.empty() && s.args.Has("messageGroup")) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "--messageGroup chooses the queue, so it does not go with -b (--broker)");
+  }
   if (s.args.Has("i")) {
     if (broker.empty()) return Fail(ErrorCode::kInvalidArgument, "-i needs -b (--broker)");
     options.queue = {s.args.Text("t"), broker, s.args.Count("i")};
@@ -41,14 +47,51 @@ Result<client::SendOptions> TargetOf(const Session& s) {
   return options;
 }
 
-Result<void> SendOneMessage(Context& ctx, Session& s) {
-  const client::Message message{.topic = s.args.Text("t"),
-                                .body = Bytes::Copy(s.args.Text("p")),
-                                .tags = std::string(Trimmed(s.args.Text("c"))),
-                                .keys = SplitList(s.args.Text("k"), ' ')};
+Result<wire::Properties> PropertiesOf(const Arguments& arguments) {
+  wire::Properties properties;
+  for (const std::string& pair : arguments.Texts("property")) {
+    const size_t equals = pair.find('=');
+    if (equals == std::string::npos) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("--property takes NAME=VALUE, not '{}'", pair));
+    }
+    const std::string_view name = Trimmed(std::string_view(pair).substr(0, equals));
+    const std::string_view value = std::string_view(pair).substr(equals + 1);
+    if (auto checked = wire::CheckUserProperty(name, value); !checked.has_value()) {
+      return Fail(WithContext(std::move(checked).error(), "--property " + pair));
+    }
+    properties.Set(name, value);
+  }
+  return properties;
+}
+
+// The message that the flags describe. With --lines its body is empty.
+Result<client::Message> MessageOf(const Arguments& arguments) {
+  if (arguments.Has("p") && arguments.Has("lines")) {
+    return Fail(ErrorCode::kInvalidArgument, "give -p (--body) or --lines, not both");
+  }
+  const std::optional<milliseconds> delay = ParsePeriod(arguments.Text("delay", "0"));
+  if (!delay.has_value()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("--delay takes a number with the unit s, m, h or d, not '{}'",
+                            arguments.Text("delay")));
+  }
+  RMQ_TRY(wire::Properties properties, PropertiesOf(arguments));
+  return client::Message{.topic = arguments.Text("t"),
+                         .body = Bytes::Copy(arguments.Text("p")),
+                         .tags = std::string(Trimmed(arguments.Text("c"))),
+                         .keys = SplitList(arguments.Text("k"), ' '),
+                         .sharding_key = arguments.Text("messageGroup"),
+                         .delay = *delay,
+                         .properties = std::move(properties)};
+}
+
+Result<void> SendMessages(Context& ctx, Session& s) {
+  RMQ_TRY(const client::Message message, MessageOf(s.args));
   RMQ_TRY(const client::SendOptions target, TargetOf(s));
   if (s.args.Bool("m")) s.options().trace_topic = wire::kTraceTopic;
   return WithProducer(ctx, s, {}, [&](client::Producer& producer) -> Result<void> {
+    if (s.args.Has("lines")) return SendLines(ctx, s, producer, message, target);
     const Tick began = ctx.Now();
     RMQ_TRY(const client::SendResult sent, producer.Send(ctx, message, target));
     s.out.Print("{:<32}  {:<4}  {:<20}    {}\n", "#Broker Name", "#QID", "#Send Result", "#MsgId");
@@ -170,12 +213,16 @@ Subject SendingSubject() {
                             "the size of each message in bytes (default: 128)"};
   return {"Sending messages",
           {{"sendMessage",
-            "Send a message",
-            SendOneMessage,
+            "Send a message, or one for each line of stdin",
+            SendMessages,
             {kTopicFlag,
-             {"p", "body", kAnyText, "the body of the message", kRequired},
+             {"p", "body", kAnyText, "the body of the message", kEither},
+             {"", "lines", kNothing, "send each line of stdin that is not empty", kEither},
              {"k", "key", kAnyText, "the keys of the message, separated by spaces"},
              {"c", "tags", kAnyText, "the tag of the message"},
+             {"", "property", kAnyText, "a property, as NAME=VALUE; may be repeated"},
+             {"", "messageGroup", kName, "the message group, whose messages keep their order"},
+             {"", "delay", kAnyText, "deliver after this time, such as 30s, 5m, 2h or 1d"},
              {"b", "broker", kName, "send to the broker with this name"},
              {"i", "qid", kCount, "send to this queue; needs -b"},
              {"m", "msgTraceEnable", kBool, "write a message trace (default: false)"}}},
