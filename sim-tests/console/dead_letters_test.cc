@@ -1,7 +1,8 @@
-// The marks of dead letters (CONSOLE-58).
+// Dead letters in the Console (CONSOLE-13, CONSOLE-58) and in mqadmin (MQADMIN-34).
 #include "client/consumer/simple_consumer.h"
 #include "console/dead_letter_marks.h"
 #include "console/desk.h"
+#include "scenarios/mqadmin_desk.h"
 
 namespace rmq::simtest {
 namespace {
@@ -165,6 +166,58 @@ SIM_TEST(DeadLetters, StayOpenIfTheirCopyIsNotReplicated) {
 
   EXPECT_THAT(resent["results.0.note"], HasSubstr("may be lost (SLAVE_NOT_AVAILABLE)"));
   EXPECT_THAT(MarksOfBilling(desk), ElementsAre("open"));
+}
+
+MqadminRun RunAtShell(Scenario& s, const std::string& line) {
+  return RunMqadmin(s.ctx(), s.sim(), s.cluster().name_server_list(), line);
+}
+
+SIM_TEST(DeadLetters, AreListedAndResentByMqadminToTheirConsumerGroupAlone) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetters(s, desk, 3);
+  const std::string id = desk.Get("topics/%25DLQ%25billing/messages?from=oldest")["items.0.id"];
+  const Reader billing(s, {.group = "billing"});
+  desk.Watch(seconds(30));
+
+  const MqadminRun listed = RunAtShell(s, "listDeadLetters -g billing");
+  EXPECT_THAT(listed.out, testing::ContainsRegex(id + " [-0-9]+ [:0-9]+ orders - m[0-2]\n"));
+  EXPECT_EQ(std::ranges::count(listed.out, '\n'), 4);
+  EXPECT_EQ(RunAtShell(s, "listDeadLetters -g billing -b now --json").out, "[]\n");
+
+  const MqadminRun one = RunAtShell(s, "resendDeadLetters -g billing -i ABC," + id);
+  EXPECT_EQ(one.code, 1);
+  EXPECT_EQ(one.out, "resent " + id + "\n");
+  EXPECT_THAT(one.err, HasSubstr("message ABC was not found among the dead letters of billing"));
+  desk.Watch(seconds(5));
+  EXPECT_THAT(billing.bodies, testing::SizeIs(1));
+
+  EXPECT_EQ(RunAtShell(s, "resendDeadLetters -g billing --all").code, 0);
+  desk.Watch(seconds(5));
+  EXPECT_THAT(billing.bodies,
+              testing::UnorderedElementsAre(billing.bodies.front(), "m0", "m1", "m2"));
+  EXPECT_EQ(desk.Get("topics/orders")["messages"], "3");
+  EXPECT_THAT(RunAtShell(s, "listDeadLetters -g biling").err, HasSubstr("did you mean billing?"));
+  EXPECT_EQ(RunAtShell(s, "resendDeadLetters -g billing --all -i " + id).code, 2);
+}
+
+SIM_TEST(DeadLetters, AreResentByMqadminToAGroupThatPopsUnderTheRulesOfTheConsole) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetterByPop(s, desk);
+  const auto resend = [&] { return RunAtShell(s, "resendDeadLetters -g billing --all"); };
+
+  EXPECT_EQ(resend().code, 0);
+  EXPECT_THAT(PopAndFail(s), ElementsAre(Scenario::kTopic));
+
+  desk.Call("POST", "groups", R"({"name": "billing_orders"})");
+  EXPECT_THAT(resend().err, HasSubstr("also belongs to the consumer group billing_orders"));
+  desk.Call("PATCH", "groups/billing", R"({"consumeMessageOrderly": true})");
+  const MqadminRun refused = resend();
+  EXPECT_EQ(refused.code, 1);
+  EXPECT_THAT(refused.err, HasSubstr("members that pop in order read no retry topic"));
 }
 
 SIM_TEST(DeadLetters, OfATopicThatWasCreatedAgainAreOpen) {

@@ -181,6 +181,8 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
       {"printMsgByQueue -t orders -a broker-a -i 0 -f true", R"({"tag":"red","count":2})"},
       {"consumeMessage -t orders", R"("body":"one")"},
       {"sendMessage -t orders -p x", R"("sendStatus":"SEND_OK")"},
+      {"listDeadLetters -g billing", "[]\n"},
+      {"resendDeadLetters -g billing --all", "[]\n"},
       {"sendMsgStatus -b broker-a -c 2", R"("rtMs":)"},
       {"checkMsgSendRT -t orders -a 2", R"("rtMs":)"},
       {"clusterRT -a 2 --rounds 1", R"("successCount":2)"},

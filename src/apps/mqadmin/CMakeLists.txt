@@ -17,6 +17,7 @@ rmq_library(NAME mqadmin_commands
     cluster_file/report.cc
     completion.cc
     controllers.cc
+    dead_letters.cc
     exports.cc
     follow.cc
     groups.cc

@@ -35,8 +35,8 @@ std::vector<Subject> AllSubjects() {
   return {BrokerSubject(),   NameServerSubject(), ControllerSubject(), CatalogSubject(),
           TopicSubject(),    GroupSubject(),      LiteSubject(),       ClientSubject(),
           ProgressSubject(), OffsetSubject(),     RecoverySubject(),   QuerySubject(),
-          ReadingSubject(),  SendingSubject(),    ExportSubject(),     AccessSubject(),
-          ScalingSubject(),  SiteSubject(),       ClusterFileSubject()};
+          ReadingSubject(),  SendingSubject(),    DeadLetterSubject(), ExportSubject(),
+          AccessSubject(),   ScalingSubject(),    SiteSubject(),       ClusterFileSubject()};
 }
 
 // Apache's takes a name in any case.

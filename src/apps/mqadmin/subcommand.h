@@ -71,6 +71,7 @@ Subject RecoverySubject();
 Subject QuerySubject();
 Subject ReadingSubject();
 Subject SendingSubject();
+Subject DeadLetterSubject();
 Subject ExportSubject();
 Subject ClusterFileSubject();
 Subject AccessSubject();
