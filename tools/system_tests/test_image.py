@@ -29,7 +29,7 @@ pytestmark = [pytest.mark.named, pytest.mark.own_network]
 
 BUILD = servers.ROOT / "packaging/image/build"
 COMPOSE = servers.ROOT / "compose.yaml"
-PROGRAMS = [name for name in archives.PROGRAMS if name != "rmq-sim"]
+PROGRAMS = archives.PROGRAMS
 STORE = "/home/rocketmq/store"
 NAMESRV = "127.0.0.1:9876"
 STANDALONE_PORTS = {port: port for port in (9876, 10909, 10911, 8081, 8082)}
