@@ -1,0 +1,12 @@
+"""Marks the wheel as one for Linux on the architecture of its programs."""
+
+import os
+from typing import Any
+
+from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+
+
+class PlatformHook(BuildHookInterface):
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        build_data["pure_python"] = False
+        build_data["tag"] = f"py3-none-linux_{os.environ['RMQ_ARCHITECTURE']}"
