@@ -5,6 +5,7 @@ marks its files, commands and output.
 
 Each section runs in an empty directory, and in a network that has loopback alone. It gets the
 servers of tools/run on their default ports, unless it starts a NameServer itself or runs `rmq-sim`.
+A section that installs a package for tests finds the wheel and the jar in its directory instead.
 """
 
 import argparse
@@ -20,7 +21,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import manual, network, servers, suites
+from lib import manual, network, servers, suites, testing_packages
 
 PAGES = {str(path.relative_to(servers.ROOT)): path.read_text()
          for path in [servers.ROOT / "README.md", *sorted(servers.ROOT.glob("docs/*.md"))]}
@@ -45,6 +46,7 @@ NOT_RUN = {
 }
 COMMAND_SECONDS = 60
 OWN_CLUSTER = re.compile(r"(^|[\s/])(mqnamesrv|mqstandalone|rmq-sim)(\s|$)")
+TESTING_PACKAGE = re.compile(r"rocketmq[-_]cpp[-_]testing-")
 STANDALONE = manual.Command(
     0, 'mqstandalone --example-topics --data "$HOME/data" 2> "$HOME/standalone.log" &',
     ["…", "…Ctrl-C…"])
@@ -116,7 +118,6 @@ def open_shell(prefix: Path) -> Iterator[Shell]:
             "PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig",
             "PIP_NO_INDEX": "1",
             "PIP_DISABLE_PIP_VERSION_CHECK": "1",
-            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
             "PYTHONPATH": f"{client_packages}:{pytest_packages}",
             "PYTHONUNBUFFERED": "1",
             "rocketmq.log.root": str(home / "logs"),  # of Java's clients
@@ -134,10 +135,12 @@ def sections_of(page: str) -> list[manual.Section]:
         raise servers.Trouble(f"{page}:{error}") from error
 
 
-def run_section(page: str, section: manual.Section, prefix: Path) -> None:
+def run_section(page: str, section: manual.Section, prefix: Path, packages: list[Path]) -> None:
     own_cluster = any(OWN_CLUSTER.search(command.text) for command in section.commands)
     with open_shell(prefix) as shell:
-        for step in section.steps if own_cluster else [STANDALONE, *section.steps]:
+        for package in packages:
+            package.copy_into(shell.directory)  # Maven can't install it from a link.
+        for step in section.steps if own_cluster or packages else [STANDALONE, *section.steps]:
             if isinstance(step, manual.File):
                 path = shell.directory / step.name
                 path.parent.mkdir(parents=True, exist_ok=True)
@@ -149,10 +152,13 @@ def run_section(page: str, section: manual.Section, prefix: Path) -> None:
                 raise servers.Trouble(f"{page}:{step.line}: {step.text}\n{trouble}") from trouble
 
 
-def fetch_jars(section: manual.Section) -> None:
+def fetch_jars(section: manual.Section, packages: list[Path]) -> None:
     """Fills Maven's cache once for each pom.xml, because the section itself has no network."""
     out = suites.BUILD / "examples" / section.title.replace(" ", "-")
     script = 'printf %s "$0" > pom.xml && '
+    jars = [package for package in packages if package.suffix == ".jar"]
+    if jars:
+        script += 'mvn -B -q install:install-file -Dfile="$1" && '
     if any("mvn -q test" in command.text for command in section.commands):
         # Surefire fetches its runner for JUnit only when it has found a test class.
         script += ("mkdir -p src/test/java && "
@@ -161,7 +167,7 @@ def fetch_jars(section: manual.Section) -> None:
         script += "mvn -B -q dependency:copy-dependencies"
     for step in section.steps:
         if isinstance(step, manual.File) and step.name == "pom.xml":
-            suites.build_once(out, [], ["sh", "-c", script, step.text], directory=out)
+            suites.build_once(out, [], ["sh", "-c", script, step.text, *jars], directory=out)
 
 
 def name_of(page: str, section: manual.Section) -> str:
@@ -187,7 +193,10 @@ def test_each_page_is_run_whole_or_listed() -> None:
 @pytest.mark.parametrize("page, section", [
     pytest.param(page, section, id=name_of(page, section))
     for page in PAGES for section in sections_of(page)])
-def test_it_prints_what_the_page_shows(page: str, section: manual.Section, prefix: Path) -> None:
-    fetch_jars(section)
+def test_it_prints_what_the_page_shows(page: str, section: manual.Section, prefix: Path,
+                                       binaries: Path) -> None:
+    installs = any(TESTING_PACKAGE.search(command.text) for command in section.commands)
+    packages = testing_packages.build(binaries) if installs else []
+    fetch_jars(section, packages)
     with network.own_network():
-        run_section(page, section, prefix)
+        run_section(page, section, prefix, packages)
