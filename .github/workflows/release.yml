@@ -1,5 +1,5 @@
-# Builds the archives, the container images and the Debian packages for a tag such as v0.5.0,
-# and attaches them to a draft release, which a maintainer then publishes.
+# Builds the archives, the container images, the packages for tests and the Debian packages for a tag
+# such as v0.5.0, and attaches them to a draft release, which a maintainer then publishes.
 name: Release
 
 on:
@@ -18,10 +18,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          # --image builds the archive first, and leaves both in build/packages.
-          - { name: linux-x86_64, runner: ubuntu-24.04, arguments: --image }
-          - { name: linux-aarch64, runner: ubuntu-24.04-arm, arguments: --image }
-          - { name: debian13, runner: ubuntu-24.04, arguments: optimized }
+          # --image builds the archive first, and --testing uses it again. All go to build/packages.
+          - { name: linux-x86_64, runner: ubuntu-24.04, kinds: --image --testing }
+          - { name: linux-aarch64, runner: ubuntu-24.04-arm, kinds: --image --testing }
+          - { name: debian13, runner: ubuntu-24.04, kinds: optimized }
     steps:
       - uses: actions/checkout@v7
         with:
@@ -38,7 +38,7 @@ jobs:
       - name: Build the packages
         run: |
           docker run --rm --env RMQ_VERSION --volume "$PWD:/src" tools \
-            sh -c 'tools/setup && tools/package ${{ matrix.arguments }}'
+            sh -ec 'tools/setup; for kind in ${{ matrix.kinds }}; do tools/package "$kind"; done'
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.name }}
