@@ -75,7 +75,8 @@ bool RecoveryCheck::Run(Context& ctx, std::span<Runbook> runbooks) {
   const auto check_reports = [&]() -> Result<void> {
     // A master may have handed over to the preferred leader.
     if (!FindMasters(ctx, runbooks)) return {};
-    RMQ_TRY(const Messages missing, FindMissing(ctx));
+    RMQ_TRY(Messages missing, FindMissing(ctx));
+    for (const Runbook& runbook : runbooks) RMQ_TRY(ForgetRemoved(ctx, runbook, missing));
     for (const Runbook& runbook : runbooks) RMQ_TRY(CheckIsReported(ctx, runbook, missing));
     return {};
   };
@@ -129,28 +130,45 @@ Result<RecoveryCheck::Messages> RecoveryCheck::FindMissing(Context& ctx) {
   return oracle.UnreadSince(since);
 }
 
-// ORACLE-119. A message that waits is missing for a good reason, so only the others are counted.
-Result<void> RecoveryCheck::CheckIsReported(Context& ctx, const Runbook& runbook,
-                                            const Messages& missing) {
+// A message that waits is missing for a good reason, so only the others are counted.
+RecoveryCheck::Messages RecoveryCheck::OnDisksOf(const Runbook& runbook, Messages missing) {
   std::set<MessageId> on_disks;
   for (int member = 0; member < runbook.size() && !missing.empty(); ++member) {
     on_disks.merge(IdsOn(cluster_, runbook.machine(member)));
   }
-  Messages hidden = missing;
-  std::erase_if(hidden,
+  std::erase_if(missing,
                 [&](const Oracle::Owed& one) { return one.waits || !on_disks.contains(one.id); });
+  return missing;
+}
+
+// ORACLE-119. Another replica group may have a copy from an attempt that was not acknowledged, and
+// need not report that. The count of a removal leaves out the sends that were under way
+// (RECOVER-2).
+Result<void> RecoveryCheck::ForgetRemoved(Context& ctx, const Runbook& runbook, Messages& missing) {
+  const Messages hidden = OnDisksOf(runbook, missing);
   if (hidden.empty()) return {};
   RMQ_REACHED("swarm: a mistake has taken acknowledged messages out of their queues");
+  RMQ_TRY(const auto list, List(ctx, masters_.at(runbook.broker())));
+  for (const wire::Recoverable& item : list.items) {
+    if (item.kind == wire::kSavedRecordsKind || item.kind == wire::kChangedOffsetsKind) continue;
+    std::erase_if(missing, [&](const Oracle::Owed& one) {
+      return one.topic == item.topic && std::ranges::contains(hidden, one.id, &Oracle::Owed::id);
+    });
+  }
+  return {};
+}
+
+// ORACLE-119.
+Result<void> RecoveryCheck::CheckIsReported(Context& ctx, const Runbook& runbook,
+                                            const Messages& missing) {
+  Messages hidden = OnDisksOf(runbook, missing);
+  if (hidden.empty()) return {};
   const int broker = runbook.broker();
   RMQ_TRY(const auto list, List(ctx, masters_.at(broker)));
   int64_t listed = 0;
   for (const wire::Recoverable& item : list.items) {
-    if (item.kind == wire::kSavedRecordsKind) {
-      for (const auto& [topic, count] : item.message_counts) listed += count;
-    } else if (item.kind != wire::kChangedOffsetsKind) {
-      // RECOVER-2: the count of a removal leaves out the sends that were under way.
-      std::erase_if(hidden, [&](const Oracle::Owed& one) { return one.topic == item.topic; });
-    }
+    if (item.kind != wire::kSavedRecordsKind) continue;
+    for (const auto& [topic, count] : item.message_counts) listed += count;
   }
   if (listed < std::ssize(hidden)) {
     return Fail(ErrorCode::kCorruption,

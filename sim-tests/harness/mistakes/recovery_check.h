@@ -42,6 +42,8 @@ class RecoveryCheck {
   // False: a replica group does not settle.
   bool FindMasters(Context& ctx, std::span<Runbook> runbooks);
   Result<Messages> FindMissing(Context& ctx);
+  Messages OnDisksOf(const Runbook& runbook, Messages missing);
+  Result<void> ForgetRemoved(Context& ctx, const Runbook& runbook, Messages& missing);
   Result<void> CheckIsReported(Context& ctx, const Runbook& runbook, const Messages& missing);
   Result<void> RecoverAll(Context& ctx, int node);
   Result<void> InterruptRecovery(Context& ctx, Runbook& runbook);
