@@ -191,10 +191,11 @@ Result<void> TimerRecovery::TakeBack(Context& ctx, int64_t log_end) {
     if (slot.last == kNoTimerUnit) slot = TimerSlot{};
     if (slot != found) state_.wheel.Replace(found.number, slot);
   }
-  // Before other units get those positions: the next start would follow them.
+  // Before other units get those positions: the next start would follow them. Without changes it is
+  // synced all the same, because a slot that the last run has cleared may be only in the page
+  // cache.
   const std::vector<TimerWheel::PageCopy> changes = state_.wheel.TakeChanges();
-  if (changes.empty()) return {};
-  RMQ_TRY(TimerWheel::WriteTo(ctx, *files_.wheel, changes));
+  if (!changes.empty()) RMQ_TRY(TimerWheel::WriteTo(ctx, *files_.wheel, changes));
   return files_.wheel->SyncData(ctx);
 }
 

@@ -382,6 +382,45 @@ SIM_TEST_SEEDS(TimerStore, LosesAndRepeatsNothingWhenItCrashes, WholeOrPart(300,
   ASSERT_TRUE(sim.WaitForEnd(ctx, last).has_value());
 }
 
+// TIMER-41, seed 1000000000000417. The kill comes before each disk operation of a checkpoint.
+SIM_TEST(TimerStore, RepeatsNothingWhenThePowerFailsAfterAKillInACheckpoint) {
+  bool was_interrupted = true;
+  for (uint64_t nth = 1; was_interrupted; ++nth) {
+    sim::Machine& machine = sim.AddMachine(fmt::format("broker-{}", nth));
+    const auto run_and_kill = [&](const std::function<void(Context&, Broker&)>& work) {
+      sim::Process& process =
+          sim.Start(machine, "broker", [&](Context& own, runtime::Runtime& world) {
+            Broker broker(own, world, SmallStore(FlushMode::kSyncFlush));
+            work(own, broker);
+            machine.disk().CrashBefore(0);
+            static_cast<void>(own.SleepUntil(kNever));
+          });
+      ctx.SleepFor(seconds(10)).value();
+      sim.Kill(process);
+    };
+    run_and_kill([&](Context& own, Broker& broker) {
+      broker.Put(own, "a", seconds(2));
+      broker.Deliver(own).value();
+      broker.timers->Flush(own).value();
+      broker.DeliverUntil(own, {broker.Now().ms + 4000});
+      machine.disk().CrashBefore(nth);
+      was_interrupted = !broker.timers->Flush(own).has_value();
+    });
+    machine.disk().Thaw();
+    run_and_kill([](Context& own, Broker& broker) {
+      broker.Deliver(own).value();
+      broker.timers->Flush(own).value();
+    });
+    machine.disk().CutPowerLosingEverythingPending();
+    std::vector<std::string> delivered;
+    run_and_kill([&](Context& own, Broker& broker) {
+      broker.Deliver(own).value();
+      delivered = broker.Delivered(own);
+    });
+    EXPECT_THAT(delivered, ElementsAre("a")) << "killed before operation " << nth;
+  }
+}
+
 // --- damage, and other brokers' files ---
 
 // Half of 40 timers are delivered when the broker stops.
