@@ -7,12 +7,12 @@ import shutil
 import subprocess
 import urllib.request
 from collections.abc import Iterable, Sequence
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from lib import broker_requests, servers
+from lib.backups import back_up, reset_replica, restore
 from lib.closed_cluster import (
     ADMIN, CLOSED, SUCCESS, User, ask, await_catalog, mqadmin, restart_namesrv, run_mqadmin)
 from lib.groups import (
@@ -41,26 +41,6 @@ def readable(master: Member) -> list[str]:
 def stop(*some: Server) -> None:
     for server in some:
         server.stop()
-
-
-def back_up(server: Server) -> None:
-    """The server must have stopped."""
-    subprocess.run(["cp", "--archive", "--sparse=always", server.store, backup_of(server)],
-                   check=True)
-
-
-def backup_of(server: Server) -> Path:
-    return server.directory / "backup"
-
-
-def restore(server: Server) -> None:
-    server.store.rename(server.directory / "store.replaced")
-    backup_of(server).rename(server.store)
-
-
-def reset_replica(group: Group, member: Member) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([group.binaries / "storectl", "reset-replica", member.store],
-                          capture_output=True, text=True, timeout=60, check=False)
 
 
 def ha_status(group: Group) -> subprocess.CompletedProcess[str]:
