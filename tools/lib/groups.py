@@ -183,6 +183,17 @@ class Group:
         started = [each.process for each in (*self.members, *self.controllers) if each.process]
         servers.stop_all([*started, self.namesrv], seconds=60)
 
+    @contextlib.contextmanager
+    def another(self, name: str) -> Iterator["Group"]:
+        """Yields three more brokers of this NameServer. The caller gives them a brokerName."""
+        other = Group(self.directory / name, self.binaries, self.namesrv_port,
+                      [servers.free_ports()[1] for _ in range(3)])
+        other.namesrv = self.namesrv
+        try:
+            yield other
+        finally:
+            servers.stop_all([each.process for each in other.members if each.process], seconds=60)
+
     def start_dledger(self, keys: Keys) -> list[Member]:
         """Of the first three members."""
         founders = self.members[:3]
@@ -251,8 +262,8 @@ class Group:
         wait_for(f"a route to {found.name}", lambda: self.routes_to(found))
         return found
 
-    def routes_to(self, master: Member) -> bool:
-        _, route = servers.exchange(self.address, GET_ROUTEINFO_BY_TOPIC, b"", topic="TBW102")
+    def routes_to(self, master: Member, topic: str = "TBW102") -> bool:
+        _, route = servers.exchange(self.address, GET_ROUTEINFO_BY_TOPIC, b"", topic=topic)
         return f"0:{master.address}".encode() in route.replace(b'"', b"")
 
 

@@ -14,6 +14,7 @@ from unittest import mock
 import pytest
 
 from lib import network, suites
+from lib.deployments import Instances
 from lib.groups import SMALL_FILES, Group, Keys, Member, new_group
 from lib.proxies import Proxy
 from system_tests.options import pytest_addoption  # noqa: F401
@@ -164,3 +165,11 @@ def proxy(group: Group) -> Iterator[Proxy]:
         yield ours
     finally:
         ours.stop()
+
+
+@pytest.fixture
+def instances(group: Group, proxy: Proxy) -> Iterator[Instances]:
+    """Launches Apache's consumers for Java and Go, and kills them in the end."""
+    made = Instances(group, proxy)
+    yield made
+    made.kill_all()

@@ -15,7 +15,7 @@ import (
 
 const refuseEvery = 7
 
-// runDeployed is one instance of an application for the system test deployments, which describes
+// runDeployed is one instance of an application for system tests. tools/lib/deployments.py has
 // the arguments and the output. It is a member of several consumer groups, with default settings.
 func runDeployed(s *settings, name string, memberships []string) error {
 	var members []rocketmq.PushConsumer
@@ -49,8 +49,11 @@ func startDeployed(s *settings, name string, words []string) (rocketmq.PushConsu
 		if err != nil {
 			return consumer.ConsumeRetryLater, err
 		}
-		if !orderly && batch[0].ReconsumeTimes == 0 && number%refuseEvery == 0 {
+		if number < 0 || !orderly && batch[0].ReconsumeTimes == 0 && number%refuseEvery == 0 {
 			fmt.Println(group, name, "refused", number)
+			if words[0] == "suspending" {
+				return consumer.SuspendCurrentQueueAMoment, nil
+			}
 			return consumer.ConsumeRetryLater, nil
 		}
 		fmt.Println(group, name, "consumed", number)

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.apache.rocketmq.client.apis.ClientException;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
@@ -19,22 +20,29 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.exception.MQClientException;
+import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
 
 /**
- * One instance of an application for the system test deployments, which describes the arguments and
- * the output. It is a member of several consumer groups, with the clients' default settings.
+ * One instance of an application for system tests. tools/lib/deployments.py describes the arguments
+ * and the output. It is a member of several consumer groups, with the clients' default settings.
  */
 public final class DeployedMember {
   private static final int REFUSE_EVERY = 7;
+  private static final int BATCH_SIZE = 8;
   private static final String SQL = "sql:";
 
   private final String name;
+  private final String kind;
+  private final String start; // empty for the client's default
   private final String group;
   private final Map<String, String> filters = new LinkedHashMap<>(); // by topic
 
   private DeployedMember(String name, String[] words) {
     this.name = name;
+    String[] kindAndStart = words[0].split(",");
+    kind = kindAndStart[0];
+    start = kindAndStart.length > 1 ? kindAndStart[1] : "";
     group = words[1];
     for (int i = 2; i < words.length; i += 2) filters.put(words[i], words[i + 1]);
   }
@@ -43,9 +51,8 @@ public final class DeployedMember {
     try {
       List<Thread> stops = new ArrayList<>();
       for (int i = 1; i < args.length; i++) {
-        String[] words = args[i].split(";");
-        var member = new DeployedMember(args[0], words);
-        AutoCloseable consumer = member.start(words[0]);
+        var member = new DeployedMember(args[0], args[i].split(";"));
+        AutoCloseable consumer = member.start();
         member.print("started", 0);
         stops.add(new Thread(() -> close(consumer)));
       }
@@ -71,9 +78,9 @@ public final class DeployedMember {
     Runtime.getRuntime().halt(1);
   }
 
-  private AutoCloseable start(String kind) throws ClientException, MQClientException {
+  private AutoCloseable start() throws ClientException, MQClientException {
     return switch (kind) {
-      case "push", "orderly", "pop", "relayed" -> push(kind);
+      case "push", "batch", "orderly", "pop", "relayed" -> push();
       case "lite" -> litePull();
       case "grpc", "fifo" -> grpc();
       default -> throw new IllegalArgumentException(kind);
@@ -87,7 +94,7 @@ public final class DeployedMember {
 
   private boolean consume(String body, boolean mayRefuse) {
     int number = Integer.parseInt(body);
-    boolean refused = mayRefuse && number % REFUSE_EVERY == 0;
+    boolean refused = number < 0 || mayRefuse && number % REFUSE_EVERY == 0;
     print(refused ? "refused" : "consumed", number);
     return !refused;
   }
@@ -102,9 +109,19 @@ public final class DeployedMember {
         ? MessageSelector.bySql(filter.substring(SQL.length())) : MessageSelector.byTag(filter);
   }
 
+  private void chooseStart(Consumer<ConsumeFromWhere> setWhere, Consumer<String> setTime) {
+    if (start.equals("first")) {
+      setWhere.accept(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
+    } else if (!start.isEmpty()) {
+      setWhere.accept(ConsumeFromWhere.CONSUME_FROM_TIMESTAMP);
+      setTime.accept(start);
+    }
+  }
+
   /** The client takes its NameServer from NAMESRV_ADDR. */
-  private AutoCloseable push(String kind) throws MQClientException {
+  private AutoCloseable push() throws MQClientException {
     var consumer = new DefaultMQPushConsumer(group);
+    chooseStart(consumer::setConsumeFromWhere, consumer::setConsumeTimestamp);
     if (kind.equals("relayed")) consumer.setNamesrvAddr(System.getenv("INTEROP_RELAY"));
     if (kind.equals("pop")) consumer.setClientRebalance(false);
     for (var each : filters.entrySet()) consumer.subscribe(each.getKey(), selector(each.getValue()));
@@ -112,6 +129,14 @@ public final class DeployedMember {
       consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
         consume(messages.get(0), false);
         return ConsumeOrderlyStatus.SUCCESS;
+      });
+    } else if (kind.equals("batch")) {
+      consumer.setConsumeMessageBatchMaxSize(BATCH_SIZE);
+      consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+        int done = 0;
+        while (done < messages.size() && consume(messages.get(done), true)) done++;
+        context.setAckIndex(done - 1); // That is -1 if the first message was refused.
+        return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
       });
     } else {
       consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) ->
@@ -124,6 +149,7 @@ public final class DeployedMember {
 
   private AutoCloseable litePull() throws MQClientException {
     var consumer = new DefaultLitePullConsumer(group);
+    chooseStart(consumer::setConsumeFromWhere, consumer::setConsumeTimestamp);
     for (var each : filters.entrySet()) consumer.subscribe(each.getKey(), selector(each.getValue()));
     consumer.start();
     var stopping = new AtomicBoolean();
