@@ -4,6 +4,7 @@ Each broker gets a tmpfs in a mount namespace of its own, so these cases run onl
 """
 
 import errno
+import itertools
 import os
 import subprocess
 import time
@@ -12,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from lib import broker_requests
+from lib.deployments import JAVA, Instances, reports_of_drops
 from lib.groups import SMALL_FILES, Group, Member, others, wait_for
 from lib.loads import apache_load
 
@@ -120,6 +122,35 @@ def test_all_disks_full_deliver_timers_and_serve_again(group: Group, binaries: P
     wait_for("a send", lambda: takes(master, BODY))
     wait_for("all replicas", lambda: master.leads(replicas=len(members) - 1))
     assert elections(members) == elected
+
+
+@pytest.mark.clients(JAVA, "go")
+@pytest.mark.parametrize("rest", ["reserve", "returned_reserve"])
+def test_failing_consumers_work_off_a_full_disk(group: Group, instances: Instances,
+                                                rest: str) -> None:
+    """The listeners refuse 1 % of the messages once. Without a reserve, few of the copies fit.
+
+    With returned_reserve, an operator makes room for them. Otherwise the broker gets no help.
+    """
+    master, _ = start(group, "alone", 128, KEEPING)
+    broker_requests.set_topic(master.address, "orders", 1)
+    numbers = list(itertools.takewhile(
+        lambda number: takes(master, str(number).zfill(len(BODY))),
+        (7 * count + (count % 100 != 0) for count in itertools.count(1))))
+    # What the filler leaves is enough for the tables, but for no log file.
+    filler = None if rest == "reserve" else fill_disk(master, leaving=1 << 20)
+    instances.launch("only", ["push;java;orders;*", "push;go;orders;*"])
+    instances.await_numbers("the good messages", [number for number in numbers if number % 7])
+    if filler and rest == "returned_reserve":
+        wait_for("a held retry", lambda: "message" in master.facts()["diskOldestFile"])
+        filler.unlink()
+    if rest != "no_reserve":
+        instances.await_numbers("the retries", numbers)
+
+    master.update("fileReservedTime", 0)  # This stands for the time until the files expire.
+    instances.await_numbers("the retries", numbers)
+    wait_for("a send", lambda: takes(master, "1"))
+    assert not reports_of_drops([master])
 
 
 def test_a_full_slave_forwards_and_returns_when_its_master_deletes(group: Group,
