@@ -215,6 +215,7 @@ class RollingUpgrade:
             member.stop()
             member.program = self.new / "mqbroker"
             member.start()
+            wait_for(f"the start of {member.name}", member.status)  # The master may still count it.
             master = self.group.master(replicas=len(self.members) - 1)
             assert not (member.store / "config/replica.json").exists()  # HA-19
             assert FORGOTTEN_STATE not in member.output()
