@@ -8,6 +8,7 @@ the users, locks and leases that a master of the other version has written:
 
   dledger_rolling                   a DLedger group of three
   dledger_loaded                    the same while our client sends
+  dledger_consumed                  the same under Apache's consumers, with a kill of the leader
   pair_rolling, pair_master_first   a master and its slave, in both orders
 
 This one needs mqadmin in both directories:
@@ -24,6 +25,7 @@ Without names: all of the above. Both directories need mqnamesrv and mqbroker.
 """
 
 import argparse
+import contextlib
 import json
 import time
 from collections.abc import Callable
@@ -34,7 +36,8 @@ import pytest
 
 from lib import broker_requests as broker
 from lib import closed_cluster, pop_requests, servers
-from lib.groups import SMALL_FILES, Group, Keys, Member, expect_equal_logs, wait_for
+from lib.deployments import JAVA, USUAL, Deployment, Sender, create_load, judge, reports_of_drops
+from lib.groups import SMALL_FILES, Group, Keys, Member, expect_equal_logs, others, wait_for
 from lib.loads import our_load
 
 PREFIX = "trial_"  # of the topics and groups that are compared
@@ -312,6 +315,52 @@ def test_dledger_loaded_serves_throughout(group: Group, new: Path) -> None:
             if leader.program.parent != new:
                 assert leader.facts()["logFormat"] == "4"  # HA-38
         load.await_acks()
+    expect_equal_logs(*(member.store for member in members))
+
+
+@pytest.mark.clients(JAVA, "go")
+@pytest.mark.own_network
+def test_dledger_consumed_skips_nothing(group: Group, new: Path,
+                                        request: pytest.FixtureRequest) -> None:
+    members = group.start_dledger({**SMALL_FILES, "messageDelayLevel": " ".join(["1s"] * 18)})
+    for load in USUAL:
+        create_load(group, load)
+    replace_namesrv(group, new)
+    sender = Sender(USUAL, members)
+    deployment = Deployment(USUAL, group, request.getfixturevalue("proxy"), sender)
+
+    def upgrade_one() -> None:
+        """Followers come first."""
+        leader = group.master(replicas=2)
+        member = next(each for each in (*others(members, leader), leader)
+                      if each.program.parent != new)
+        member.stop()
+        member.program = new / "mqbroker"
+        member.start()
+        wait_for(f"the start of {member.name}", member.status)
+        print(f"{member.name} is upgraded, and {group.master(replicas=2).name} leads")
+
+    with contextlib.ExitStack() as stack:
+        stack.callback(deployment.kill_all)
+        stack.callback(sender.stop)
+        deployment.start("old1", "old2")
+        sender.thread.start()
+        deployment.await_flow("before the upgrade")
+        upgrade_one()
+        leader = group.master(replicas=2)
+        leader.kill()
+        print(f"{leader.name} is killed, and {group.master(replicas=1).name} leads")
+        leader.start()
+        deployment.await_flow("after the kill")
+        upgrade_one()
+        upgrade_one()
+        deployment.await_flow("after the upgrade")
+        sender.stop()
+        deployment.await_loads("in the end",
+                               lambda load: deployment.lacks(load, deployment.due(load)))
+        for load in USUAL:
+            judge(load, deployment)
+    assert not reports_of_drops(members)
     expect_equal_logs(*(member.store for member in members))
 
 
