@@ -125,7 +125,7 @@ def test_all_disks_full_deliver_timers_and_serve_again(group: Group, binaries: P
 
 
 @pytest.mark.clients(JAVA, "go")
-@pytest.mark.parametrize("rest", ["reserve", "returned_reserve"])
+@pytest.mark.parametrize("rest", ["reserve", "returned_reserve", "no_reserve"])
 def test_failing_consumers_work_off_a_full_disk(group: Group, instances: Instances,
                                                 rest: str) -> None:
     """The listeners refuse 1 % of the messages once. Without a reserve, few of the copies fit.

@@ -59,6 +59,19 @@ bool IsStoredAgain(store::PutStatus status) {
   return store::IsWritten(status) && status != store::PutStatus::kFlushDiskTimeout;
 }
 
+// CURSOR-8. A held retry pins its log file, so the last of the reserve must go to the retries of
+// the oldest file. Its deletion then makes room for the others.
+bool MustSpareReserve(Context& ctx, const BrokerConfig& config, store::MessageStore& store,
+                      CommitLogOffset original) {
+  const store::StoreStats stats = store.Stats();
+  const int64_t file_size = config.mapped_file_size_commit_log;
+  const int64_t tail = file_size - (stats.written_offset.value % file_size);
+  if (!stats.disk_full || tail >= file_size / 10 || original - stats.min_offset < file_size)
+    return false;
+  const Result<runtime::DiskSpace> space = store.Space(ctx);
+  return space.has_value() && std::cmp_less(space->available_bytes, file_size);
+}
+
 // Clients name a message by its uniq id, by its place, or not at all.
 bool MayBeNamed(const wire::StoredMessage& message, std::string_view id) {
   const auto place = wire::OffsetMessageId::Parse(id);
@@ -274,6 +287,9 @@ Result<store::PutStatus> RetryProcessor::PutForRetry(
   if (guard_.IsFull(user)) {
     return Fail(ErrorCode::kResourceExhausted,
                 fmt::format("user {} has reached its limit of stored bytes", user));
+  }
+  if (MustSpareReserve(ctx, self_.config, store_, original.physical_offset)) {
+    return Fail(ErrorCode::kNoSpace, "the disk's reserve is kept for older messages");
   }
   const int32_t limit = header.max_reconsume_times.value_or(group.retry_max_times);
   const bool give_up = original.reconsume_times >= limit || header.delay_level < 0;
