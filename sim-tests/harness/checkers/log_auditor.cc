@@ -189,6 +189,9 @@ void LogAuditor::NoteEvent(int node, std::string_view line) {
     cluster_->broker_machine(node).NoteFault(cluster_->sim().Now() + kFailedStoreLingers);
     cluster_->ExpectEndOfBroker(node);
   }
+  if (line.starts_with("dropped: reason=no_member_selects")) {
+    oracle_.NoteUnselected(broker, FieldOfDrop(line, " id=\"", '"'));
+  }
   if (IsEvent(line, "ha.elected-after-loss")) cluster_->NoteElectionAfterLoss(broker);
   if (IsEvent(line, "ha.acknowledged-records-cut")) {
     loss_reported_at_[broker] = cluster_->sim().Now();

@@ -29,6 +29,13 @@ void Oracle::MayMiss(const std::string& group, const MessageId& id) {
   Set(groups_[group].may_be_gone, NumberOf(id));
 }
 
+bool Oracle::MayBeUnselected(int broker, std::string_view key) const {
+  constexpr size_t kLinesOfAMinute = 100;  // A broker only counts the drops beyond these.
+  const auto keys = unselected_.find(broker);
+  return keys != unselected_.end() &&
+         (keys->second.size() >= kLinesOfAMinute || std::ranges::contains(keys->second, key));
+}
+
 Oracle::Number Oracle::NumberOf(const MessageId& id) {
   const Number number = names_.FindOrAdd(id);
   if (number == sends_.size()) sends_.emplace_back();

@@ -133,6 +133,11 @@ class Oracle {
   void LetMessagesExpire() { messages_expire_ = messages_have_expired_ = true; }
   bool messages_expire() const { return messages_expire_; }
   bool messages_have_expired() const { return messages_have_expired_; }  // at any time of the run
+  // MEMBERS-16: a replica group has logged the drop of the message with this unique key.
+  void NoteUnselected(int broker, std::string key) {
+    unselected_[broker].push_back(std::move(key));
+  }
+  [[nodiscard]] bool MayBeUnselected(int broker, std::string_view key) const;
   // A member has removed this queue for CLEAN_EXPIRED_CONSUMEQUEUE (BROKER-ADMIN-14).
   void NoteCleanedQueue(MessageQueue queue) { cleaned_queues_.insert(std::move(queue)); }
   [[nodiscard]] bool WasCleaned(const MessageQueue& queue) const {
@@ -415,6 +420,7 @@ class Oracle {
   RecordNames unverified_;
   std::multimap<std::string, DamagedMetadata> damaged_metadata_;  // by broker
   std::set<MessageQueue> cleaned_queues_;
+  std::map<int, std::vector<std::string>> unselected_;  // by replica group
   std::set<std::pair<std::string, std::string>> requested_drops_;
   // Of the records that have expired at a member.
   std::set<std::pair<MessageId, std::string>> expired_topics_;

@@ -317,6 +317,7 @@ void LeaseRule::Deliver(Pop& pop, const client::PoppedMessage& popped) {
   }
   lease = {
       .record = std::string(RecordId(message->properties.ToString(), message->body.text())),
+      .unique_key = std::string(message->properties.Find(wire::kPropertyUniqKey).value_or("")),
       .commit_log_offset = message->commit_log_offset.value,
       .fact = pop.fact,
       .first_pop_time = is_first || earlier_attempts == 0 ? handle.pop_time : lease.first_pop_time,
@@ -414,7 +415,8 @@ void LeaseRule::CheckOrder(const Pop& pop, MessageGroup& group, const Lease& lea
     at = group.open.erase(at);
     const bool may_be_dead_letter = together == pop.earlier_attempts.end() &&
                                     int64_t{earlier.most_attempts} + pop.open_pops >= limit;
-    if (may_be_dead_letter || MayBeReset(pop, earlier.fact.began.at) ||
+    if (may_be_dead_letter || oracle_.MayBeUnselected(pop.call.broker, earlier.unique_key) ||
+        MayBeReset(pop, earlier.fact.began.at) ||
         oracle_.Excuses(Promise::kInOrder, SubjectOfMessage(pop, earlier)) ||
         Excuses(Promise::kLeaseKept, pop, earlier.record, earlier.fact)) {
       continue;

@@ -48,6 +48,7 @@ class LeaseRule final : public Rule {
   struct Holder;
   struct Lease {
     std::string record;
+    std::string unique_key;
     int64_t commit_log_offset = -1;
     Fact fact;  // from the pop to the last response that has changed the lease
     int64_t first_pop_time = 0;
