@@ -195,11 +195,17 @@ void Reference::Deliver(const QueueName& to, const std::vector<std::pair<std::st
 }
 
 void Reference::Interrupt(Span outage, bool was_clean, bool is_same_process) {
+  constexpr Ms kTimeToStoreHeldRetry = 5000;
   constexpr Ms kTimeToMarkARollback = 3000;                                  // BROKER-86
   const Ms lease_clock_setback = (is_same_process ? 0 : 10'000) + kLatency;  // POP-3
   members.clear();
   for (Waiting& one : waiting) {
     one.due.until = std::max(one.due.until, outage.until + kTimerPrecision + kLatency);
+    // CURSOR-8: the fault may have made the broker hold a retry, whose delay then begins later.
+    const Ms delay = kDelayOfLevel[one.level];
+    if (one.to.topic.starts_with("%RETRY%") && one.due.from - delay >= outage.from) {
+      one.due.until = outage.until + kTimeToStoreHeldRetry + delay + kLatency;
+    }
   }
   for (auto& [client, end] : locks | std::views::values) end.until = outage.until + kLockTime + 1;
   for (Transaction& transaction : transactions | std::views::values) {
