@@ -507,6 +507,7 @@ std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request&
 
 void BrokerService::ConnectionClosed(remoting::Connection& connection) {
   pull_.ConnectionClosed(connection);
+  first_pulls_.ConnectionClosed(connection.id());
   filter_servers_.ConnectionClosed(connection);
 }
 

@@ -210,7 +210,7 @@ SIM_TEST(BroadcastingMembers, GoOnAtTheirOwnOffsetsOverNewConnections) {
   desk.JoinBroadcast(desk.client, "first");
   EXPECT_EQ(desk.MovedFrom(desk.client, 1), -1);
   desk.client.Disconnect(desk.broker);
-  desk.JoinBroadcast(desk.client, "first");
+  desk.JoinBroadcast(desk.client, "first, restarted");
   EXPECT_EQ(desk.MovedFrom(desk.client, 5), -1);
   TestClient second(ctx, sim);
   desk.JoinBroadcast(second, "second");

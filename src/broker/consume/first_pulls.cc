@@ -75,18 +75,20 @@ FirstPulls::Queue* FirstPulls::FindOrAdd(std::string_view topic, int32_t queue_i
   return &queues_[std::string(topic)][queue_id];
 }
 
-// A pull may come before the heartbeat that names its member. Its machine then stands for it, until
-// a reader has shown that offsets of another log are about.
+// A member that has restarted may have another client id, and a pull may come before the heartbeat
+// that names it. So a reader also counts as one of its machine that has left.
 bool FirstPulls::WasServed(const Queue& queue, const QueueReader& reader) const {
   const auto found = queue.served.find(reader.group);
   if (found == queue.served.end()) return false;
   const Served& served = found->second;
-  if (served.is_whole_group || served.connections.contains(reader.connection)) return true;
-  const ClientChannel* member = metadata_.clients().FindMemberOver(reader.group, reader.connection);
-  if (member != nullptr && !served.client_ids.empty()) {
-    return served.client_ids.contains(member->client_id);
+  if (served.is_whole_group || served.connections.contains({reader.connection, reader.peer.ip})) {
+    return true;
   }
-  return !queue.has_sent_back && served.hosts.contains(reader.peer.ip);
+  const ClientChannel* member = metadata_.clients().FindMemberOver(reader.group, reader.connection);
+  if (member != nullptr && served.client_ids.contains(member->client_id)) return true;
+  return std::ranges::any_of(served.connections, [&](const auto& earlier) {
+    return earlier.second == reader.peer.ip && !open_connections_.contains(earlier.first);
+  });
 }
 
 std::optional<QueueOffset> FirstPulls::LimitOf(const QueueReader& reader,
@@ -126,15 +128,10 @@ void FirstPulls::NoteServed(const QueueReader& reader) {
     served = {.is_whole_group = true};
     return;
   }
-  Remember(served.connections, reader.connection);
-  Remember(served.hosts, reader.peer.ip);
+  Remember(served.connections, {reader.connection, reader.peer.ip});
+  Remember(open_connections_, reader.connection);
   const ClientChannel* member = metadata_.clients().FindMemberOver(reader.group, reader.connection);
   if (member != nullptr) Remember(served.client_ids, member->client_id);
-}
-
-void FirstPulls::NoteSentBack(const QueueReader& reader) {
-  Queue* const queue = FindOrAdd(reader.topic, reader.queue_id);
-  if (queue != nullptr) queue->has_sent_back = true;
 }
 
 void FirstPulls::NoteSeek(const IpAddress& host, std::string_view topic, int32_t queue_id) {

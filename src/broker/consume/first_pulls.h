@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "broker/consume/queue_reader.h"
 #include "broker/tables/metadata.h"
@@ -34,21 +35,21 @@ class FirstPulls {
                                                    bool has_committed) const;
   // The reader has pulled within its limit, or has learnt here where it begins.
   void NoteServed(const QueueReader& reader);
-  void NoteSentBack(const QueueReader& reader);
+
   // A client has asked for the end of the queue or for a time, so it may seek there.
   void NoteSeek(const IpAddress& host, std::string_view topic, int32_t queue_id);
+  void ConnectionClosed(uint64_t connection) { open_connections_.erase(connection); }
 
  private:
   // Who has been served of one consumer group. Members that broadcast each have their own offsets.
   struct Served {
     bool is_whole_group = false;
-    std::set<uint64_t> connections;
+    std::set<std::pair<uint64_t, IpAddress>> connections;  // with their machines
     std::set<std::string> client_ids;
-    std::set<IpAddress> hosts;
   };
   struct Queue {
     QueueOffset end;
-    bool has_sent_back = false;
+
     std::map<std::string, Served, std::less<>> served;  // by consumer group
     std::set<IpAddress> seeking;
   };
@@ -67,6 +68,7 @@ class FirstPulls {
   std::optional<Tick> began_at_;  // as the master
   bool had_messages_ = false;
   std::map<std::string, std::map<int32_t, Queue>, std::less<>> queues_;  // by topic
+  std::set<uint64_t> open_connections_;  // of those that were served
 };
 
 }  // namespace rmq::broker
