@@ -127,8 +127,9 @@ void NoteCheck(Stage& stage, Stage::Half& half, const Judge::Check& check, bool 
   half.last_asked = std::max(half.last_asked, check.time);
 }
 
-// What the producer keeps of a successful response.
-void NoteStored(Stage& stage, const Send& send, const wire::SendMessageResponseHeader& stored) {
+// What the producer keeps of a successful response, which it may read only after a fault.
+void NoteStored(Stage& stage, const Send& send, Ms sent_at,
+                const wire::SendMessageResponseHeader& stored) {
   const std::string& id = send.contents.front()->id;
   stage.history.tally().acknowledged_count += send.contents.size();
   if (send.kind == Send::Kind::kHalf) {
@@ -141,7 +142,7 @@ void NoteStored(Stage& stage, const Send& send, const wire::SendMessageResponseH
          .queue_offset = stored.queue_offset,
          .log_offset = place.physical_offset.value,
          .last_asked = now,
-         .backoff_from = now + (kChecksBeforeGivingUp - 1) * kTransactionCheckInterval});
+         .backoff_from = sent_at + (kChecksBeforeGivingUp - 1) * kTransactionCheckInterval});
   } else if (send.kind == Send::Kind::kTimed) {
     stage.timers.push_back({id, send.to.topic, stored.recall_handle});
   }
@@ -153,10 +154,11 @@ Command CommandOf(Stage& stage, const Send& send) {
       .invariant = "I2",
       .request = RequestOf(send),
       .predict = [send](Reference& state) { return state.Store(send); },
-      .read = [&stage, send](const RemotingCommand& response) -> std::string {
+      .read = [&stage, send,
+               sent_at = stage.history.now()](const RemotingCommand& response) -> std::string {
         const auto stored = wire::DecodeHeader<wire::SendMessageResponseHeader>(response);
         if (response.response_code() != wire::ResponseCode::kSuccess || !stored) return "";
-        NoteStored(stage, send, *stored);
+        NoteStored(stage, send, sent_at, *stored);
         if (send.kind != Send::Kind::kPlain) return "";
         return fmt::format("at {}{}", stored->queue_offset,
                            stored->queue_id == send.to.id ? "" : " of another queue");
