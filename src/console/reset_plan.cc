@@ -78,9 +78,8 @@ Result<wire::ResetOffsetBody> ResetTogether(Context& ctx, client::ClientInstance
   wire::ResetOffsetBody body;
   for (const QueueReset& one : reset.queues) body.offset_table[one.queue] = one.to;
   request.body = Bytes::Copy(wire::ToJson(body));
-  return client::AskForBody<wire::ResetOffsetBody>(
-      ctx, client, reset.master->address, std::move(request),
-      fmt::format("reset consumer group {} in topic {}", group, reset.topic));
+  return client::AskForBody<wire::ResetOffsetBody>(ctx, client, reset.master->address,
+                                                   std::move(request), "topic " + reset.topic);
 }
 
 }  // namespace
