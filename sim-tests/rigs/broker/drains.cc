@@ -47,6 +47,13 @@ Command CountOfWaiting() {
               }};
 }
 
+// A timer counts twice while it rolls, which it does at the beginning of a slot.
+void CountWaiting(Stage& stage) {
+  constexpr Ms kTimeOfARequest = 50;
+  const Ms into_slot = (stage.history.now() + kTimeOfARequest) % kTimerPrecision;
+  if (into_slot > kTimeOfARequest + kLatency) stage.judge.Run(CountOfWaiting());
+}
+
 std::string NameOf(const std::string& topic, const std::string& id) {
   return fmt::format("{}:{}", topic, id);
 }
@@ -96,7 +103,7 @@ void MoveMessagesAway(Stage& stage) {
     return;
   }
   stage.judge.Run(SwitchDrain(true));
-  stage.judge.Run(CountOfWaiting());
+  CountWaiting(stage);
   const Listing listing = ListMovable(stage);
   if (stage.history.is_violated()) return;
 
@@ -121,7 +128,7 @@ void MoveMessagesAway(Stage& stage) {
                WithBody(wire::MakeRequest(RequestCode::kDropMovedMessages), wire::ToJson(dropped)),
                [](Reference& state) { state.DropMovable(); }));
   ListMovable(stage);
-  stage.judge.Run(CountOfWaiting());
+  CountWaiting(stage);
   stage.judge.Run(SwitchDrain(false));
 }
 
