@@ -44,7 +44,10 @@ constexpr Weighted kCommands[] = {{DrawSend, 10},
 
 // A pop takes one step for each due message, and a change between two steps may come too late for
 // one message and hold up the next. A change is refused at once after an ack that a fault may undo.
+// A change of a user ends the pulls and pops that wait for their turn (ACCESS-9).
 bool Clash(DrawCommand other, DrawCommand change, bool is_cut_off) {
+  if (change == DrawUserChange)
+    return other == DrawPull || other == DrawPop || other == DrawLitePop;
   return change == DrawChangeOfLease &&
          (other == DrawPop || other == DrawLitePop || (other == DrawAck && is_cut_off));
 }
@@ -220,10 +223,6 @@ class Steps {
       burst.push_back(*std::move(command));
       if (kind.goes_alone) break;
       drawn.push_back(kind.draw);
-    }
-    // ACCESS-9: that ends held polls, at a moment that the reference does not know.
-    if (std::ranges::contains(drawn, &DrawUserChange)) {
-      std::erase_if(burst, [](const Command& one) { return one.poll_time > 0; });
     }
     // A pop reads one lite topic after the other, so it may find only the second of two sends.
     const auto is_send = [](const Command& one) {
