@@ -192,9 +192,7 @@ final class RetryCases {
   @SuppressWarnings("deprecation")
   private static String whenAPullConsumerSendsBack(Trial trial, boolean knowsBroker, int level)
       throws Exception {
-    DefaultMQPushConsumer consumer = trial.consumer();
-    consumer.subscribe(trial.topic, "TagOfNoMessage");
-    Inbox inbox = trial.listen(consumer, Trial.failing(0));
+    Inbox inbox = trial.listen(Trial.failing(0));
     Check.eventually(
         trial.within(0), () -> !trial.reader.queues("%RETRY%" + trial.group).isEmpty(),
         () -> "the group has no topic for retries");
@@ -212,7 +210,11 @@ final class RetryCases {
     } finally {
       pull.shutdown();
     }
-    Delivery retry = inbox.await(1, trial.within(trial.waits.level(level))).get(0);
+    // The original comes too, and may come again when the pull consumer leaves.
+    Check.eventually(trial.within(trial.waits.level(level)),
+        () -> inbox.all().stream().anyMatch(one -> one.times() > 0), () -> "no retry has come");
+    Delivery retry = inbox.await(inbox.all().size(), trial.within(0)).stream()
+        .filter(one -> one.times() > 0).findFirst().get();
     trial.expectIntact(retry, 1);
     Check.equal(1, retry.times(), "reconsume times");
     Waits.expectDue(retry, before, trial.waits.level(level));
