@@ -165,7 +165,6 @@ std::optional<ConsumerPositions::Move> ConsumerPositions::Admit(const QueueReade
             "consumer group {} asks for offset {} of {} queue {}, which it can't have got here. "
             "The store may be an older copy, so it goes on at {}",
             group, from.value, topic, queue_id, limit->value);
-
     return Move{*limit, LostRemark(from)};
   }
   first_pulls_.NoteServed(reader);

@@ -129,7 +129,7 @@ void FirstPulls::NoteServed(const QueueReader& reader) {
     return;
   }
   Remember(served.connections, {reader.connection, reader.peer.ip});
-  Remember(open_connections_, reader.connection);
+  open_connections_.insert(reader.connection);
   const ClientChannel* member = metadata_.clients().FindMemberOver(reader.group, reader.connection);
   if (member != nullptr) Remember(served.client_ids, member->client_id);
 }
