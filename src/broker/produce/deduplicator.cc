@@ -25,6 +25,7 @@ constexpr size_t kMostSuspects = 2000;
 // Sends that differ in their properties alone have one hash.
 constexpr int kMostComparedSends = 8;
 constexpr seconds kExamineTimeout{10};
+constexpr milliseconds kPauseUntilReadable{5};
 constexpr seconds kDedupLoadTimeout{20};
 
 using SendState = RecentSends::State;
@@ -305,10 +306,12 @@ Result<std::optional<store::PutStatus>> Deduplicator::AwaitOutcome(Context& ctx,
   if (state() == SendState::kUnconfirmed) {
     RMQ_TRY(status, metadata_.log().ProbeDurability(ctx));
   }
-  if (state() == SendState::kNotStored) return std::nullopt;
-  if (recent_.At(number)->offset >= store_.MaxCommitLogOffset()) {
-    return Fail(ErrorCode::kUnavailable, "the first send still waits for the disk");
+  // With ASYNC_FLUSH, an acknowledged message may lie behind a record that waits for its sync.
+  while (state() != SendState::kNotStored &&
+         recent_.At(number)->offset >= store_.MaxCommitLogOffset()) {
+    RMQ_TRY(ctx.SleepFor(kPauseUntilReadable));
   }
+  if (state() == SendState::kNotStored) return std::nullopt;
   return status;
 }
 
