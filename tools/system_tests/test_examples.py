@@ -37,9 +37,6 @@ NOT_RUN = {
         "They need a Kubernetes cluster. The system test `helm` covers the chart.",
     "docs/measurements.md":
         "They are benchmarks, which need an optimized build, an idle machine and many minutes.",
-    "docs/migrating.md":
-        "They need Apache's brokers. The system tests `interchange`, `failover java` and "
-        "`dledger_import` take the same steps.",
     "docs/quick-start.md":
         "They put a checkout's programs on the path and install its library. The fixture `prefix` "
         "does both for the build under test.",
