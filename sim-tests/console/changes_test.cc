@@ -4,6 +4,7 @@
 #include "client/consumer/simple_consumer.h"
 #include "console/desk.h"
 #include "console/json.h"
+#include "console/setting_rules.h"
 #include "wire/json_bean.h"
 #include "wire/namesrv_headers.h"
 
@@ -46,6 +47,35 @@ SIM_TEST(Config, IsDescribedChangedOnOneBrokerAndThenDrifts) {
   EXPECT_EQ(config[KeyNamed(config, "brokerPermission") + "max"], "7");
   EXPECT_EQ(config[KeyNamed(config, "brokerName") + "drift"], "false");
   EXPECT_EQ(config[KeyNamed(config, "configBlackList") + "locked"], "true");
+}
+
+// CONSOLE-120.
+SIM_TEST(Config, KeysThatTheManualSetsApartDoNotDrift) {
+  const GroupShape three{.mode = GroupMode::kDLedger, .size = 3};
+  Scenario s(ctx, sim, {.shapes = {three, three}});
+  s.cluster().StartAll();
+  s.SleepFor(seconds(10));  // The members elect their leaders.
+  Desk desk(s);
+  const auto drifts_after = [&](std::string_view key, std::string_view value, size_t member) {
+    const std::string address = s.cluster().broker_address(s.cluster().NodesOf(0)[member]);
+    const std::string body =
+        fmt::format(R"({{"set": {{"{}": "{}"}}, "servers": ["{}"]}})", key, value, address);
+    EXPECT_EQ(desk.Call("PATCH", "config/brokers", body)["ok"], "true");
+    const Answer config = desk.Get("config/brokers");
+    return config[KeyNamed(config, key) + "drift"];
+  };
+
+  EXPECT_EQ(drifts_after("brokerElectionPriority", "1", 0), "false");
+  EXPECT_EQ(drifts_after("retiredReplicaIds", "gone", 0), "false");
+  EXPECT_EQ(drifts_after("preferredLeaderId", "n1", 0), "true");
+  EXPECT_EQ(drifts_after("preferredLeaderId", "n1", 1), "true");
+  EXPECT_EQ(drifts_after("preferredLeaderId", "n1", 2), "false");
+}
+
+// CONSOLE-49. A NameServer that runs a controller has these keys.
+TEST(SettingRules, TheIdOfAControllerBelongsToOneServer) {
+  EXPECT_TRUE(console::IsPerServerKey("controllerDLegerSelfId"));
+  EXPECT_TRUE(console::IsPerServerKey("jRaftServerId"));
 }
 
 // CONSOLE-10.

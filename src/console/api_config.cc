@@ -39,14 +39,15 @@ Checked<std::vector<Configured>> ConfiguredServers(
 // CONSOLE-120.
 bool Drifts(const std::string& name, const std::vector<ServerConfig>& configs) {
   if (IsPerServerKey(name)) return false;
-  std::map<std::string_view, std::string_view> value_by_site;
+  const std::string scope_key(ScopeOfKey(name));
+  std::map<std::string_view, std::string_view> value_by_scope;
   return std::ranges::any_of(configs, [&](const ServerConfig& config) {
     const auto key = config.keys.find(name);
     if (key == config.keys.end()) return false;
-    const auto zone = IsPerSiteKey(name) ? config.keys.find("zone") : config.keys.end();
-    const std::string_view site =
-        zone == config.keys.end() ? std::string_view() : zone->second.value;
-    return value_by_site.try_emplace(site, key->second.value).first->second != key->second.value;
+    const auto found = config.keys.find(scope_key);
+    const std::string_view scope =
+        found == config.keys.end() ? std::string_view() : found->second.value;
+    return value_by_scope.try_emplace(scope, key->second.value).first->second != key->second.value;
   });
 }
 

@@ -140,13 +140,16 @@ std::string_view WarningForRole(const SettingChange& change, const BrokerState& 
 bool IsPerServerKey(std::string_view key) {
   constexpr std::string_view kKeys =
       "brokerName,brokerId,brokerRole,brokerIP1,brokerIP2,bindAddress,haMasterAddress,"
-      "asyncLearner,recoverFromSlave,acceptDataLoss,metricsPromExporterHost,rocketmqHome";
-  return IsListed(key, kKeys) || key.starts_with("dLeger") || key.starts_with("storePath") ||
-         key.ends_with("Port") || key.ends_with("Path") || key.ends_with("Paths");
+      "asyncLearner,brokerElectionPriority,retiredReplicaIds,recoverFromSlave,acceptDataLoss,"
+      "metricsPromExporterHost,rocketmqHome";
+  return IsListed(key, kKeys) || key.starts_with("dLeger") || key.starts_with("controllerDLeger") ||
+         key.starts_with("jRaft") || key.starts_with("storePath") || key.ends_with("Port") ||
+         key.ends_with("Path") || key.ends_with("Paths");
 }
 
-bool IsPerSiteKey(std::string_view key) {
-  return IsListed(key, "zone,controllerAddr");
+std::string_view ScopeOfKey(std::string_view key) {
+  if (IsListed(key, "zone,controllerAddr")) return "zone";
+  return key == "preferredLeaderId" ? "brokerName" : "";
 }
 
 std::string_view WarningFor(const SettingChange& change, const BrokerState* broker) {

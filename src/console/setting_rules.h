@@ -11,8 +11,9 @@ namespace rmq::console {
 // Whether the key says who or where a server is, so that servers differ in it by design.
 bool IsPerServerKey(std::string_view key);
 
-// CONSOLE-120. Whether each site has a value of its own.
-bool IsPerSiteKey(std::string_view key);
+// CONSOLE-120. Servers should agree on `key` only if they agree on the key that is returned, such
+// as their zone. It is empty if all servers should agree.
+std::string_view ScopeOfKey(std::string_view key);
 
 struct SettingChange {
   std::string_view key;
