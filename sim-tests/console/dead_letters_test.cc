@@ -336,5 +336,31 @@ SIM_TEST(DeadLetters, AResendIsNoRetryUntilItsListenerFailsAgain) {
   EXPECT_THAT(findings(), Contains("retries"));
 }
 
+// CONSOLE-69.
+SIM_TEST(DeadLetters, AResendByMqadminIsNoRetryAlsoAfterAFailoverOrARestart) {
+  Scenario s(ctx, sim, {.brokers = 1, .shapes = {{.mode = GroupMode::kDLedger, .size = 3}}});
+  s.cluster().StartAll();
+  s.SleepFor(seconds(10));  // The members elect a leader.
+  Desk desk(s);
+  ASSERT_EQ(desk.Call("POST", "topics", R"({"name": "orders"})")["ok"], "true");
+  MakeDeadLetters(s, desk, 3);
+  const auto findings = [&] {
+    desk.Watch(seconds(20));
+    return desk.Get("groups/billing").Each("findings", "code");
+  };
+
+  ASSERT_EQ(RunAtShell(s, "resendDeadLetters -g billing --all").code, 0);
+  EXPECT_THAT(findings(), Not(Contains("retries")));
+  const std::string leader = desk.Get("brokers")["items.0.address"];
+  for (const int node : s.cluster().NodesOf(0)) {
+    if (s.cluster().broker_address(node) == leader) s.cluster().KillBroker(node);
+  }
+  EXPECT_THAT(findings(), Not(Contains("retries")));
+  EXPECT_EQ(desk.Get("brokers/" + leader)["up"], "false");
+  desk.Restart();
+  EXPECT_THAT(findings(), Not(Contains("retries")));
+  EXPECT_EQ(desk.Get("topics/%25RETRY%25billing")["messages"], "3");
+}
+
 }  // namespace
 }  // namespace rmq::simtest

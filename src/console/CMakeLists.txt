@@ -29,7 +29,7 @@ rmq_library(NAME console
     openapi.cc shapes.cc status_keys.cc users.cc
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_recovery.cc api_send.cc api_topics.cc browser.cc messages.cc
-    mask_line.cc outcome.cc reset_plan.cc server_settings.cc setting_rules.cc
+    mask_line.cc outcome.cc resend_detector.cc reset_plan.cc server_settings.cc setting_rules.cc
     api_sites.cc site_moves.cc
     api_acl.cc api_scaling.cc broker_users.cc dead_letter_file.cc user_comparison.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc

@@ -8,7 +8,6 @@
 #include "console/dead_letter_file.h"
 #include "console/handlers.h"
 #include "console/messages.h"
-#include "console/poller.h"
 #include "console/pop_mode.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
@@ -122,12 +121,9 @@ Checked<void> Resend(Call& call, const std::string& group, bool pops,
                                     }};
   RMQ_TRY(const client::PreparedResend resend,
           client::PrepareResend(call.ctx, *call.client, ConsoleProducer(), target, message));
-  // A poll may see the copy before its response is here.
-  call.poller->ExpectResends(resend.queue, 1);
-  const Result<client::StoredCopy> sent =
-      client::SendToBroker(call.ctx, *call.client, target.address, resend.request, resend.queue);
-  if (!sent.has_value()) call.poller->ExpectResends(resend.queue, -1);
-  RMQ_TRY(const client::StoredCopy copy, sent);
+  RMQ_TRY(
+      const client::StoredCopy copy,
+      client::SendToBroker(call.ctx, *call.client, target.address, resend.request, resend.queue));
   if (copy.code == wire::ResponseCode::kSuccess) return {};
   return Refuse(502,
                 fmt::format("its copy is stored but may be lost ({}), so it stays open",

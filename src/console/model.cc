@@ -254,7 +254,7 @@ void Model::Apply(Observation observation) {
   broker.state.ha = std::move(observation.ha);
   if (auto& proxies = observation.survey->proxies)
     proxies_.Add(observation.at, *std::move(proxies));
-  TakeSurvey(observation.at, *std::move(observation.survey), broker);
+  TakeSurvey(observation.at, *std::move(observation.survey), observation.resent_into, broker);
   NoteIdleGroups(observation.at, broker);
   for (const wire::MissingReplica& replica : broker.state.MissingReplicas()) {
     if (replica.addr.empty() || brokers_.contains(replica.addr)) continue;
@@ -279,13 +279,6 @@ void Model::NoteIdleGroups(int64_t at, const Broker& broker) {
     } else {
       idle.erase(name);
     }
-  }
-}
-
-void Model::ExpectResends(const std::string& broker_name, const std::string& topic, int64_t count) {
-  for (auto& [address, broker] : brokers_) {
-    if (broker.state.name != broker_name) continue;
-    if ((broker.unseen_resends[topic] += count) <= 0) broker.unseen_resends.erase(topic);
   }
 }
 
@@ -382,7 +375,8 @@ std::vector<std::string> Model::BrokersToForget(int64_t at) const {
   return forgotten;
 }
 
-void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const {
+void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey,
+                       const std::vector<std::string>& resent_into, Broker& broker) const {
   Normalize(at, survey);
   BrokerState& state = broker.state;
   const std::string put = "msgPutTotalTodayNow";
@@ -411,8 +405,6 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   state.out_rate = count(broker.got, got_before, got);
   state.load = broker.load.Add(at, state, window_ms_);
 
-  // A new role session may have other queues, so what was expected of the old ones is void.
-  if (state.native && survey.whole) broker.unseen_resends.clear();
   DropGone(survey.whole, survey.topics, survey.gone_topics, broker.topics);
   DropGone(survey.whole, survey.groups, survey.gone_groups, broker.groups);
   if (state.native) {  // It has looked at all rows, also at those that it leaves out.
@@ -426,15 +418,10 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
     Topic& topic = broker.topics[row.name];
     if (topic.row == nullptr && state.native &&
         !survey.whole) {  // It was made since the last survey.
-      TakeTopic(seen_before, {.sent_bytes = 0}, 0, topic);
+      TakeTopic(seen_before, {.sent_bytes = 0}, /*ends_with_resend=*/false, topic);
     }
-    const auto resends = broker.unseen_resends.find(row.name);
-    if (resends == broker.unseen_resends.end()) {
-      TakeTopic(at, std::move(row), 0, topic);
-      continue;
-    }
-    resends->second -= TakeTopic(at, std::move(row), resends->second, topic);
-    if (resends->second == 0) broker.unseen_resends.erase(resends);
+    const bool ends_with_resend = std::ranges::contains(resent_into, row.name);
+    TakeTopic(at, std::move(row), ends_with_resend, topic);
   }
   for (wire::SurveyedGroup& row : survey.groups) {
     Group& group = broker.groups[row.name];
@@ -444,7 +431,8 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   for (auto& [name, group] : broker.groups) group.as_of = at;  // TakeGroup needs the earlier time.
 }
 
-int64_t Model::TakeTopic(int64_t at, wire::SurveyedTopic row, int64_t resends, Topic& topic) const {
+void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, bool ends_with_resend,
+                      Topic& topic) const {
   int64_t step = 0;
   if (topic.row != nullptr && topic.row->counted) {
     for (wire::SurveyedQueue& queue : row.queues) {
@@ -455,12 +443,11 @@ int64_t Model::TakeTopic(int64_t at, wire::SurveyedTopic row, int64_t resends, T
   }
   if (topic.row == nullptr) topic.first_seen = at;
   if (row.counted) topic.stored.Add(at, step, window_ms_);
-  resends = std::min(resends, step);
-  topic.recent.Add(at, step - resends);
-  if (step > 0) topic.ends_with_resend = resends == step;
-  for (const wire::SurveyedQueue& queue : row.queues) {
-    if (!topic.ends_with_resend)
+  if (!ends_with_resend) {
+    topic.recent.Add(at, step);
+    for (const wire::SurveyedQueue& queue : row.queues) {
       topic.last_arrival = std::max(topic.last_arrival, queue.last_write);
+    }
   }
   if (row.sent_bytes.has_value()) {
     const int64_t now = *row.sent_bytes;
@@ -468,7 +455,6 @@ int64_t Model::TakeTopic(int64_t at, wire::SurveyedTopic row, int64_t resends, T
     topic.sent_bytes.Add(at, std::max<int64_t>(now - before, 0), window_ms_);
   }
   topic.row = std::make_shared<const wire::SurveyedTopic>(std::move(row));
-  return resends;
 }
 
 void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {

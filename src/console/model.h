@@ -44,6 +44,9 @@ struct Observation {
   std::optional<wire::HaRuntimeInfo> ha;  // without a `survey`: the broker waits for a role
   std::optional<std::vector<wire::VanishedGroup>> vanished;  // of a NameServer
   std::optional<bool> refused;  // `why` is a refusal of the Console's user.
+  // CONSOLE-69. The retry topics of `survey` whose newest message is a resent dead letter. A
+  // recording has none.
+  std::vector<std::string> resent_into;
 
   template <typename V>
   void Fields(V& v) {
@@ -75,10 +78,6 @@ class Model {
     user_differences_ = std::move(differences);
   }
 
-  // CONSOLE-69. The next `count` messages in this retry topic are resent dead letters. A negative
-  // count takes that back.
-  void ExpectResends(const std::string& broker_name, const std::string& topic, int64_t count);
-
   // Empty if the broker has vanished, or is not known.
   std::optional<KeepReason> ReasonToKeep(const std::string& address) const;
   // The vanished brokers that go without an operator (CONSOLE-52, CONSOLE-85).
@@ -92,7 +91,6 @@ class Model {
     Meter sent_bytes;
     RecentCount recent;  // Resent dead letters are left out here and in `last_arrival`.
     int64_t last_arrival = 0;
-    bool ends_with_resend = false;
     int64_t first_seen = 0;
   };
   // The last move of a group's offset in one queue.
@@ -120,7 +118,6 @@ class Model {
     DropCounter drops;
     std::map<std::string, Topic, std::less<>> topics;
     std::map<std::string, Group, std::less<>> groups;
-    std::map<std::string, int64_t> unseen_resends;  // by retry topic
   };
   struct NameServer {
     std::string why;
@@ -139,10 +136,10 @@ class Model {
   // so at each that remembers it.
   std::map<std::string_view, const wire::VanishedGroup*> VanishedGroups() const;
   void AddVanishedBrokers(int64_t at, const NameServer& server);
-  void TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const;
+  void TakeSurvey(int64_t at, wire::BrokerSurvey survey,
+                  const std::vector<std::string>& resent_into, Broker& broker) const;
   void NoteIdleGroups(int64_t at, const Broker& broker);
-  // Returns how many of the new messages were resends, of which there are at most `resends`.
-  int64_t TakeTopic(int64_t at, wire::SurveyedTopic row, int64_t resends, Topic& topic) const;
+  void TakeTopic(int64_t at, wire::SurveyedTopic row, bool ends_with_resend, Topic& topic) const;
   void TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const;
   static void NotePause(int64_t at, int64_t since, Group& group);
   Sources AddBrokers(State& state) const;

@@ -193,6 +193,7 @@ Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, 
     seen.survey->id = server.node.id;
   }
   server.version = seen.survey->version;
+  seen.resent_into = server.resends.Detect(ctx, client_, address, *seen.survey);
   const int64_t work =
       seen.survey->whole ? 0 : std::clamp<int64_t>(seen.survey->work, 0, kMostWork);
   server.rests_until = ctx.Now() + kRestForWork * work;

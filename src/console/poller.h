@@ -15,6 +15,7 @@
 #include "client/client_instance.h"
 #include "console/apache_surveyor.h"
 #include "console/model.h"
+#include "console/resend_detector.h"
 #include "console/state_source.h"
 #include "console/user_comparison.h"
 #include "runtime/mutex.h"
@@ -40,10 +41,6 @@ class Poller final : public StateSource {
   const History& history() const override { return history_; }
   // Unlike At, it does not make the rounds faster.
   std::shared_ptr<const State> newest() const { return state_; }
-  // See Model::ExpectResends.
-  void ExpectResends(const MessageQueue& queue, int64_t count) {
-    model_.ExpectResends(queue.broker_name, queue.topic, count);
-  }
 
  private:
   struct Server {
@@ -55,6 +52,7 @@ class Poller final : public StateSource {
     bool hurry = false;  // something was changed since it was asked last
     std::string version;
     std::unique_ptr<ApacheSurveyor> apache;
+    ResendDetector resends;
   };
 
   void Run(Context& ctx);

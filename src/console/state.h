@@ -177,7 +177,7 @@ struct TopicState {
   std::optional<double> in_bytes_rate;
   double recent_messages = 0;  // stored lately: see RecentCount
   int64_t last_write = 0;
-  int64_t last_arrival = 0;    // `last_write` without the dead letters that this Console has resent
+  int64_t last_arrival = 0;    // `last_write` without resent dead letters
   std::vector<size_t> groups;  // that consume it, in State::groups
 };
 
