@@ -81,6 +81,35 @@ journey("the audit shows a change by mqadmin with its old value, also in Chinese
   assert.ok((await server.api("topics/Scripted", "DELETE")).ok);
 });
 
+journey("the audit tells an undo, a purge and a recovery by mqadmin in sentences", async (open) => {
+  async function mqadmin(line) {
+    const command = cluster.run("mqadmin", ...line.split(" "), "-n", cluster.nameServer);
+    assert.deepEqual(await command.ended, [0, null], command.output());
+  }
+  const idOf = async (kind) =>
+    (await server.api("recoverable?q=Ledger")).items.find((item) => item.kind === kind).id;
+  await client.createTopic("Ledger");
+  await client.createGroup("auditors");
+  await client.sendMany("Ledger", 2);
+  await client.commit("auditors", "Ledger", 0, 0);
+  await until(async () => (await server.api("topics/Ledger")).messages === 2);
+  await mqadmin("resetOffsetByTime -g auditors -t Ledger -s now");
+  await mqadmin(`recoverMessages -b ${broker.address} -i ${await idOf("CHANGED_OFFSETS")}`);
+  await mqadmin(`purgeTopic -b ${broker.address} -t Ledger`);
+  const purge = await idOf("PURGED_TOPIC");
+  await mqadmin(`recoverMessages -b ${broker.address} -i ${purge}`);
+  await until(async () => (await server.api(`audit?source=servers&q=${purge}`)).total > 0);
+
+  const page = await open(server, "audit?q=auditors");
+  await sees(page, "Undid a change of the offsets of the consumer group auditors.");
+  await visit(page, "audit?source=servers");
+  await sees(page, "Purged the topic Ledger.");
+  await sees(page, /Started to recover the messages of (Ledger|purged-)/);
+  assert.doesNotMatch(await page.locator("tbody").innerText(), /Sent the request|[{}[\]]/);
+  assert.ok((await server.api("groups/auditors", "DELETE")).ok);
+  assert.ok((await server.api("topics/Ledger", "DELETE")).ok);
+});
+
 journey(
   "row 4: each broker says why it refuses a value; one for the next start is marked",
   async (open) => {

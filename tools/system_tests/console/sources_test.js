@@ -178,6 +178,28 @@ test("the audit has a sentence for each action of the API", () => {
   );
 });
 
+test("the audit has a sentence for each request that a server logs as a change", () => {
+  const source = (name) => readFileSync(`${PAGES}/../../${name}`, "utf8");
+  const rows = [
+    "broker/broker_service",
+    "namesrv/name_server_handler",
+    "controller/controller_service",
+  ]
+    .flatMap((name) => source(`${name}.cc`).split(/(?=\{(?:Code|RequestCode|wire)::k)/))
+    .map((row) => row.match(/^\{\w*Code::(\w+),[^;]*?(Access::k(Change|Delete)|\schange\})/)?.[1]);
+  // CHANGE-2: the requests that move the messages of a drain get no entry.
+  const codes = rows.filter((code) => code && !/Messages$/.test(code));
+  const names = codes.map(
+    (code) => source("wire/request_code.h").match(`X\\(${code}, \\d+, (\\w+)`)[1],
+  );
+  const sentences = readFileSync(`${PAGES}/pages/audit_words.js`, "utf8");
+  assert.ok(names.length > 30);
+  assert.deepEqual(
+    names.filter((name) => !sentences.includes(` ${name}:`)),
+    [],
+  );
+});
+
 test("no file makes markup or code of a string", () => {
   const risky =
     /innerHTML|outerHTML|insertAdjacentHTML|document\.write|DOMParser|\beval\(|new Function/;

@@ -69,7 +69,7 @@ const COLUMNS = [
     t`Event`,
     (row) => [
       sentenceOf(row),
-      h("small", row.cluster && `${row.cluster}: `, row.action),
+      h("small", row.cluster && `${row.cluster}: `, row.action, row.server && ` ${row.subject}`),
       row.server && h("small", row.server),
     ],
     "prose",

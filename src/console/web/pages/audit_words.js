@@ -7,6 +7,11 @@ const readable = (text) =>
     ? text.replace(/(%[\dA-F]{2})+/g, (code) => new URLSearchParams(`_=${code}`).get("_"))
     : text;
 
+const allowedWrites = (name) => t`Allowed writes to the replica group ${name}.`;
+const stoppedWrites = (name) => t`Stopped writes to the replica group ${name}.`;
+const undoneOffsets = (name) => t`Undid a change of the offsets of the consumer group ${name}.`;
+const startedRecovery = (name) => t`Started to recover the messages of ${name}.`;
+
 // By the action of a route in routes.cc.
 const SENTENCES = {
   "alert.rule": (name) => t`Saved the alert rule ${name}.`,
@@ -42,48 +47,150 @@ const SENTENCES = {
   "group.mark": (name) => t`Marked dead letters of the consumer group ${name}.`,
   "recovery.discard": (name) => t`Gave up the recoverable messages of ${name}.`,
   "recording.fork": (name) => t`Forked the run ${name}.`,
-  "broker.writable": (name, { writable }) =>
-    writable
-      ? t`Allowed writes to the replica group ${name}.`
-      : t`Stopped writes to the replica group ${name}.`,
+  "broker.writable": (name, { writable }) => (writable ? allowedWrites : stoppedWrites)(name),
   "site.switch": (name, { site }) => t`Switched the cluster ${name} to the site ${site}.`,
   "site.takeover": (name, { site }) => t`Let the site ${site} take over the cluster ${name}.`,
   "recovery.start": (name, { kind }) =>
-    kind === "CHANGED_OFFSETS"
-      ? t`Undid a change of the offsets of the consumer group ${name}.`
-      : t`Started to recover the messages of ${name}.`,
+    (kind === "CHANGED_OFFSETS" ? undoneOffsets : startedRecovery)(name),
 };
 
-// By the name of a request of another tool: the field that names its subject, and its sentence.
+// The subject of a server's entry has the fields of the request, as in "topic Orders perm 6" or
+// "keys a,b and 3 more".
+const field =
+  (name) =>
+  ({ subject }) => {
+    const fields = subject.matchAll(/(\S+) (\S+)( and \d+ more)?/g);
+    const [, , names, more] = fields.find(([, own]) => own === name) ?? [];
+    return names && [...names.split(","), ...(more ? ["…"] : [])].join(", ");
+  };
+
+// The names of its values are such as "Topic:orders perm" or "Offset:orders@billing queue 0".
+const inValues =
+  (pattern) =>
+  ({ before, after }) => {
+    const names = Object.keys({ ...before, ...after }).map((name) => name.match(pattern)?.[1]);
+    return [...new Set(names)].filter(Boolean).join(", ");
+  };
+
+const either = (first, second) => (entry) => first(entry) || second(entry);
+
+const [TOPIC, GROUP, BROKER] = ["topic", "group", "brokerName"].map(field);
+const USER = either(field("username"), inValues(/^User:(\S+)/));
+const POLICY_USER = (entry) => field("subject")(entry)?.replace(/^User:/, "");
+const KEY = (entry) => field("key")(entry) && `${field("namespace")(entry)}/${field("key")(entry)}`;
+const RECOVERED = either(inValues(/^Topic:(\S+)/), field("id"));
+const REPLICA_GROUP = ({ server }) => server.split(" ")[0];
+
+// Gives no sentence if the entry lacks one of the names.
+const about =
+  (sentence, ...readers) =>
+  (entry) => {
+    const names = readers.map((read) => read(entry));
+    return names.every(Boolean) && sentence(...names);
+  };
+
+const savedTopic = (name) => t`Created or changed the topic ${name}.`;
+const savedGroup = (name) => t`Created or changed the consumer group ${name}.`;
+const changedSettings = about((keys) => t`Changed the settings ${keys}.`, field("keys"));
+
+// By the name of a request of another tool.
 const REQUESTS = {
-  UPDATE_AND_CREATE_TOPIC: ["topic", (name) => t`Created or changed the topic ${name}.`],
-  DELETE_TOPIC_IN_BROKER: ["topic", SENTENCES["topic.delete"]],
-  PURGE_TOPIC: ["topic", SENTENCES["topic.purge"]],
-  UPDATE_AND_CREATE_SUBSCRIPTIONGROUP: [
-    "groupName",
-    (name) => t`Created or changed the consumer group ${name}.`,
-  ],
-  DELETE_SUBSCRIPTIONGROUP: ["group", SENTENCES["group.delete"]],
-  INVOKE_BROKER_TO_RESET_OFFSET: ["group", SENTENCES["group.reset"]],
-  UPDATE_BROKER_CONFIG: ["keys", (keys) => t`Changed the settings ${keys}.`],
+  UPDATE_AND_CREATE_TOPIC: about(savedTopic, TOPIC),
+  UPDATE_AND_CREATE_TOPIC_LIST: about(savedTopic, field("topicName")),
+  DELETE_TOPIC_IN_BROKER: about(SENTENCES["topic.delete"], TOPIC),
+  DELETE_TOPIC_IN_BROKER_LIST: about(SENTENCES["topic.delete"], inValues(/^Topic:(\S+)/)),
+  PURGE_TOPIC: about(SENTENCES["topic.purge"], TOPIC),
+  REGISTER_TOPIC_IN_NAMESRV: about((name) => t`Registered a route of the topic ${name}.`, TOPIC),
+  DELETE_TOPIC_IN_NAMESRV: about((name) => t`Deleted the route of the topic ${name}.`, TOPIC),
+  RESUME_CHECK_HALF_MESSAGE: about(SENTENCES["message.check"], field("msgId")),
+  CONSUME_MESSAGE_DIRECTLY: about(SENTENCES["message.consume"], GROUP),
+
+  UPDATE_AND_CREATE_SUBSCRIPTIONGROUP: about(savedGroup, field("groupName")),
+  UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST: about(savedGroup, field("groupName")),
+  DELETE_SUBSCRIPTIONGROUP: about(SENTENCES["group.delete"], GROUP),
+  DELETE_SUBSCRIPTION_GROUP_LIST: about(SENTENCES["group.delete"], inValues(/^Group:(\S+)/)),
+  UPDATE_AND_GET_GROUP_FORBIDDEN: about(
+    (group, topic) => t`Set whether the consumer group ${group} may read the topic ${topic}.`,
+    GROUP,
+    TOPIC,
+  ),
+  SET_MESSAGE_REQUEST_MODE: about(
+    (group, topic, mode) => t`Let the consumer group ${group} read the topic ${topic} by ${mode}.`,
+    field("consumerGroup"),
+    TOPIC,
+    field("mode"),
+  ),
+  INVOKE_BROKER_TO_RESET_OFFSET: about(SENTENCES["group.reset"], GROUP),
+  UPDATE_CONSUMER_OFFSET: about(SENTENCES["group.reset"], GROUP),
+  CLONE_GROUP_OFFSET: about(
+    (from, to) => t`Copied the offsets of the consumer group ${from} to ${to}.`,
+    field("srcGroup"),
+    GROUP,
+  ),
+  SEED_CONSUMER_OFFSETS: about(
+    (name) => t`Set the first offsets of consumer groups in the topic ${name}.`,
+    TOPIC,
+  ),
+
+  RECOVER: either(
+    about(undoneOffsets, inValues(/^Offset:\S+@(\S+)/)),
+    about(startedRecovery, RECOVERED),
+  ),
+  DISCARD_RECOVERABLE: about(SENTENCES["recovery.discard"], RECOVERED),
+  CLEAN_EXPIRED_CONSUMEQUEUE: () => t`Deleted the queues whose messages have all expired.`,
+  CLEAN_UNUSED_TOPIC: () => t`Deleted the queues of topics that no longer exist.`,
+  DELETE_EXPIRED_COMMITLOG: () => t`Deleted the expired files of the log.`,
+
+  UPDATE_DRAIN: about((name) => t`Changed the drain of the replica group ${name}.`, REPLICA_GROUP),
+  SWITCH_SITE: about(
+    (name, site) => t`Switched the replica group ${name} to the site ${site}.`,
+    REPLICA_GROUP,
+    field("site"),
+  ),
+  TAKE_OVER_SITE: about(
+    (site, name) => t`Let the site ${site} take over the replica group ${name}.`,
+    field("site"),
+    REPLICA_GROUP,
+  ),
+  MANAGE_CATALOG: about(
+    (name) => t`Gave an order about the catalog to the replica group ${name}.`,
+    REPLICA_GROUP,
+  ),
+  WIPE_WRITE_PERM_OF_BROKER: about(stoppedWrites, BROKER),
+  ADD_WRITE_PERM_OF_BROKER: about(allowedWrites, BROKER),
+  CONTROLLER_ELECT_MASTER: about(
+    (name) => t`Elected a master of the replica group ${name}.`,
+    BROKER,
+  ),
+  CLEAN_BROKER_DATA: about((name) => t`Forgot members of the replica group ${name}.`, BROKER),
+
+  UPDATE_BROKER_CONFIG: changedSettings,
+  UPDATE_NAMESRV_CONFIG: changedSettings,
+  UPDATE_CONTROLLER_CONFIG: changedSettings,
+  PUT_KV_CONFIG: about(SENTENCES["kv.set"], KEY),
+  DELETE_KV_CONFIG: about(SENTENCES["kv.delete"], KEY),
+
+  AUTH_CREATE_USER: about(SENTENCES["user.create"], USER),
+  AUTH_UPDATE_USER: about(SENTENCES["user.change"], USER),
+  AUTH_DELETE_USER: about(SENTENCES["user.delete"], USER),
+  AUTH_CREATE_ACL: about(SENTENCES["policy.set"], POLICY_USER),
+  AUTH_UPDATE_ACL: about(SENTENCES["policy.set"], POLICY_USER),
+  AUTH_DELETE_ACL: about(SENTENCES["policy.delete"], POLICY_USER),
 };
 
-// The subject of a server's entry has the fields of the request, as in "topic Orders perm 6".
-export function sentenceOf({ action, subject, after, server }) {
-  if (server && Object.hasOwn(REQUESTS, action)) {
-    const [field, sentence] = REQUESTS[action];
-    const name = subject.match(`(?:^| )${field} (\\S+)`)?.[1];
-    if (name) return sentence(name);
-  }
+export function sentenceOf(entry) {
+  const { action, subject, after, server } = entry;
   if (!server && Object.hasOwn(SENTENCES, action))
     return SENTENCES[action](readable(subject), after ?? {});
-  return subject ? t`Sent the request ${action} with ${subject}.` : t`Sent the request ${action}.`;
+  return (
+    (Object.hasOwn(REQUESTS, action) && REQUESTS[action](entry)) || t`Sent the request ${action}.`
+  );
 }
 
-// A server reports all settings of a new topic or consumer group as JSON in a text.
+// A server reports a list, and all settings of a new topic or consumer group, as JSON in a text.
 function parsed(value) {
   try {
-    return /^{.*}$/.test(value) ? JSON.parse(value) : value;
+    return /^({.*}|\[.*])$/.test(value) ? JSON.parse(value) : value;
   } catch {
     return value; // The server has cut it.
   }
