@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from lib import deployments
+
 FOLDER = Path(__file__).resolve().parent / "console"
 RUN = FOLDER / "run"
 
@@ -23,9 +25,16 @@ class NodePackages:
 pytestmark = pytest.mark.clients(NodePackages())
 
 
+def case_of(file: Path) -> object:
+    """The Java program is built first, because Maven cannot download in the test's own network."""
+    has_java = '"./consumers.js"' in file.read_text()
+    return pytest.param(file, id=file.stem,
+                        marks=[pytest.mark.clients(deployments.JAVA)] if has_java else [])
+
+
 @pytest.mark.own_network  # The files have fixed ports.
 @pytest.mark.seconds(60)
-@pytest.mark.parametrize("file", sorted(FOLDER.glob("*_test.js")), ids=lambda file: file.stem)
+@pytest.mark.parametrize("file", [case_of(file) for file in sorted(FOLDER.glob("*_test.js"))])
 def test_the_pages_work_in_chromium(file: Path, binaries: Path) -> None:
     with subprocess.Popen([RUN, "--test-reporter=spec", file.name], process_group=0,
                           env={**os.environ, "BIN": str(binaries)}) as node:

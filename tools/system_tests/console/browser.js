@@ -34,8 +34,8 @@ async function watchApi(page, troubles) {
 // A test that gets `open(server, route, options of the browser)`. It fails if a page throws, breaks
 // its content security policy, asks another host for anything, or gets an answer that the OpenAPI
 // document does not describe.
-export function journey(name, steps) {
-  test(name, { timeout: 120_000 }, async () => {
+export function journey(name, steps, { seconds = 120 } = {}) {
+  test(name, { timeout: seconds * 1000 }, async () => {
     const pages = [];
     const troubles = [];
     async function open({ url, login, mayAsk = url }, route = "", options = {}) {

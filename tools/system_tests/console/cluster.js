@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { Client } from "./client.js";
 import { breaches, learnContract } from "./contract.js";
@@ -47,12 +47,15 @@ export class Cluster {
     return join(this.directory, name);
   }
 
-  run(program, ...flags) {
-    const log = join(this.directory, `${program}-${this.#processes.length}.log`);
+  // Starts one of our programs.
+  run = (program, ...flags) => this.runCommand([join(process.env.BIN, program), ...flags]);
+
+  runCommand([program, ...flags], environment = {}) {
+    const log = join(this.directory, `${basename(program)}-${this.#processes.length}.log`);
     const output = openSync(log, "a");
-    const child = spawn(join(process.env.BIN, program), flags, {
+    const child = spawn(program, flags, {
       cwd: this.directory,
-      env: { HOME: this.directory, ...this.environment },
+      env: { HOME: this.directory, ...this.environment, ...environment },
       stdio: ["pipe", output, output],
     });
     this.#processes.push(child);
@@ -131,6 +134,18 @@ export class Cluster {
     const broker = this.launchBroker(keys);
     await broker.registered();
     return broker;
+  }
+
+  // Returns {name, address, process} at once. The proxy serves only gRPC.
+  launchProxy(proxyName) {
+    const grpcServerPort = this.nextPort();
+    const keys = { proxyName, grpcServerPort, remotingListenPort: -1, bindAddress: "127.0.0.1" };
+    const file = this.file(`${proxyName}.json`, JSON.stringify(keys));
+    return {
+      name: `${proxyName}:${grpcServerPort}`,
+      address: `127.0.0.1:${grpcServerPort}`,
+      process: this.run("mqproxy", "-n", this.nameServer, "-pc", file),
+    };
   }
 
   // Returns {url, login, process, start, api}. It serves the pages of the source tree.

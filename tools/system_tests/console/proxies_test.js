@@ -5,16 +5,8 @@ import { openShop } from "./shop.js";
 
 const { cluster, server } = await openShop(7);
 
-function startProxy(proxyName) {
-  const grpcServerPort = cluster.nextPort();
-  const keys = { proxyName, grpcServerPort, remotingListenPort: -1, bindAddress: "127.0.0.1" };
-  const file = cluster.file(`${proxyName}.json`, JSON.stringify(keys));
-  const process = cluster.run("mqproxy", "-n", cluster.nameServer, "-pc", file);
-  return { name: `${proxyName}:${grpcServerPort}`, process };
-}
-
 journey("proxies are listed, and the stop of the last one needs attention", async (open) => {
-  const [first, second] = ["edge-1", "edge-2"].map(startProxy);
+  const [first, second] = ["edge-1", "edge-2"].map((name) => cluster.launchProxy(name));
   const page = await open(server, "proxies");
   await row(page, first.name, "Up").waitFor();
   await row(page, second.name, "Up").waitFor();

@@ -1,9 +1,12 @@
-// Master and slave, and a DLedger group.
+// Master and slave, a DLedger group, and changes that meet a failover.
 import assert from "node:assert/strict";
 import { after } from "node:test";
-import { card, follow, journey, press, row, sees, submit, visit } from "./browser.js";
+import { card, dialog, fill, follow, journey, press, row, sees, submit, visit } from "./browser.js";
 import { Cluster, until } from "./cluster.js";
+import { BODIES, GROUPS, startConsumers } from "./consumers.js";
 import { inspectInAllLooks } from "./inspection.js";
+
+const [EARLY, LATE] = BODIES;
 
 const cluster = new Cluster(1);
 after(() => cluster.stop());
@@ -81,7 +84,7 @@ journey("row 7: a DLedger group shows its new leader, in a later term", async (o
 });
 
 journey(
-  "a reset of a running consumer at two replica groups is undone after a failover",
+  "resets, undos and resends reach running consumers at two replica groups, across a failover",
   async (open) => {
     const ports = [0, 1, 2].map(cluster.nextPort);
     const dLegerPeers = ports.map((port, i) => `n${i}-127.0.0.1:${port + 1}`).join(";");
@@ -104,46 +107,80 @@ journey(
     const clients = await Promise.all(
       [leader, single].map(({ address }) => cluster.client(address)),
     );
-    const sendToBoth = (name) =>
-      Promise.all(clients.map((client) => client.sendMany("Twice", 2, () => [name])));
-    for (const client of clients) await client.createTopic("Twice");
-    await sendToBoth("before-reset");
+    for (const client of clients) {
+      await client.createTopic("Twice");
+      for (const group of GROUPS) {
+        await client.createGroup(group);
+        await client.createTopic(`%RETRY%${group}`, 1);
+        for (const queue of [0, 1]) await client.commit(group, "Twice", queue, 0);
+      }
+    }
+    // One message for each queue of both replica groups.
+    const sendToBoth = (body) =>
+      Promise.all(clients.map((client) => client.sendMany("Twice", 2, () => [body])));
+    const deadLetter = async (sent) => {
+      for (const [i, client] of clients.entries())
+        for (const group of GROUPS) await client.giveUp(group, sent[i][0]);
+    };
+    const early = await sendToBoth(EARLY);
     await until(async () => (await server.api("topics/Twice")).messages === 4);
-    const consumer = cluster.run(
-      "push_consumer",
-      "--namesrv",
-      cluster.nameServer,
-      "--topic",
-      "Twice",
-      "--group",
-      "reader",
-    );
-    // Returns when it has got messages of this name so often, and has committed all offsets.
-    const consumed = (name, times) =>
-      until(
-        async () =>
-          consumer.output().split(name).length > times &&
-          (await server.api("groups/reader")).lag === 0,
-        60,
-      );
-    await consumed("before-reset", 4);
+    const countsOf = await startConsumers(cluster, "Twice");
+    // Returns when each consumer group has got each body so often, and has committed all offsets.
+    const consumed = (expected) =>
+      until(async () => {
+        for (const group of GROUPS) {
+          assert.deepEqual([group, countsOf(group)], [group, expected]);
+          assert.partialDeepStrictEqual(await server.api(`groups/${group}`), {
+            lag: 0,
+            members: 1,
+          });
+        }
+        return true;
+      }, 90);
+    await consumed({ [EARLY]: 4 });
 
-    const page = await open(server, "groups/reader");
-    await press(page, "Reset offsets");
-    await submit(page, "Reset offsets", { "Move to": "earliest" });
-    await sendToBoth("after-reset");
-    await consumed("before-reset", 8);
-    await consumed("after-reset", 4);
+    const page = await open(server);
+    for (const group of GROUPS) {
+      await visit(page, `groups/${group}`);
+      await press(page, "Reset offsets");
+      await fill(dialog(page), { "Move to": "earliest" });
+      await sees(dialog(page), "4 messages are consumed again, 0 are skipped.");
+      await submit(page, "Reset offsets");
+    }
+    const late = await sendToBoth(LATE);
+    await consumed({ [EARLY]: 8, [LATE]: 4 });
+
+    async function resendAll(total) {
+      for (const group of GROUPS) {
+        await visit(page, `groups/${group}/dead`);
+        await sees(page, `2 of ${total} are open.`);
+        await press(page, "Resend all");
+        await submit(page, "Resend");
+        await sees(page, `0 of ${total} are open.`);
+      }
+    }
+    await deadLetter(early);
+    await resendAll(2);
+    await consumed({ [EARLY]: 10, [LATE]: 4 });
+
+    await deadLetter(late);
     await leader.process.end();
     await leaderWith(1);
 
-    await visit(page, "recover?q=reader");
-    await sees(page, "1–2 of 2");
-    for (const name of ["one", "three"]) {
-      await press(row(page, name), "Undo");
-      await submit(page, "Undo");
+    for (const group of GROUPS) {
+      await visit(page, `recover?q=${group}`);
+      const reset = `Offsets of consumer group ${group} Twice Queues: 2`;
+      for (const name of ["one", "three"]) {
+        await press(row(page, name, reset), "Undo");
+        await sees(dialog(page), "2 messages are consumed again, 0 are skipped.");
+        await submit(page, "Undo");
+      }
     }
-    await consumed("after-reset", 8);
-    assert.equal(consumer.output().match(/before-reset/g).length, 8);
+    await consumed({ [EARLY]: 10, [LATE]: 8 });
+    await resendAll(4);
+    await consumed({ [EARLY]: 10, [LATE]: 10 });
+    for (const group of GROUPS)
+      assert.deepEqual((await server.api(`groups/${group}`)).findings, []);
   },
+  { seconds: 360 },
 );
