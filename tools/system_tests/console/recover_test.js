@@ -1,6 +1,6 @@
 // The Recover page: a skipped backlog, a deleted topic and a purge are taken back (CONSOLE-110).
 import assert from "node:assert/strict";
-import { dialog, follow, journey, press, row, sees, submit } from "./browser.js";
+import { dialog, fill, follow, journey, press, row, sees, submit } from "./browser.js";
 import { until } from "./cluster.js";
 import { inspect } from "./inspection.js";
 import { openShop } from "./shop.js";
@@ -33,6 +33,13 @@ journey("an undo shows the queues that it moves, and restores them all", async (
   await page.locator("tbody tr").nth(1).getByText("Undone").waitFor();
   await press(page.locator("tbody tr").first(), "Undo");
   await sees(dialog(page), "0 messages are consumed again, 180 are skipped.");
+});
+
+journey("the list has a pager and a filter", async (open) => {
+  const page = await open(server, "recover");
+  await sees(page, "1–4 of 4");
+  await fill(page, { Filter: (await server.api("recoverable")).items[0].id });
+  await sees(page, "1–1 of 1");
 });
 
 journey("a deleted topic comes back with its messages and offsets", async (open) => {
