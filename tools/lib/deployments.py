@@ -135,7 +135,10 @@ class Instances:
 
     def launch(self, instance: str, arguments: Iterable[str]) -> None:
         """Go's client runs the consumer groups whose names begin with "go"."""
-        commands = {"java": [*JAVA.command(), instance],
+        java, *flags = JAVA.command()
+        # Broadcasting consumers would otherwise find the offsets of an earlier test.
+        offsets = f"-Drocketmq.client.localOffsetStoreDir={self.group.directory / 'offsets'}"
+        commands = {"java": [java, offsets, *flags, instance],
                     "go": [*suites.GO.command(), "--namesrv", self.group.address,
                            "--deployed", instance]}
         environment = {**os.environ, "NAMESRV_ADDR": self.group.address,

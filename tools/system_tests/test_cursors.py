@@ -16,7 +16,9 @@ from lib.groups import SMALL_FILES, Group, Keys, Member, others, wait_for
 pytestmark = [pytest.mark.clients(JAVA, "go"), pytest.mark.own_network]
 TOPIC = "orders"
 # The kinds of consumers, by consumer group.
-JAVA_REMOTING = {"java_push": "push", "java_orderly": "orderly", "java_lite": "lite"}
+BROADCASTING = "java_broadcasting"  # It keeps its offsets itself, and commits none.
+JAVA_REMOTING = {"java_push": "push", "java_orderly": "orderly", "java_lite": "lite",
+                 BROADCASTING: "broadcasting,first"}
 ALL = {"java_push": "push", "java_lite": "lite", "java_grpc": "grpc", "go_push": "push"}
 
 
@@ -53,7 +55,7 @@ def await_members(instances: Instances, master: Member) -> None:
 def await_commits(instances: Instances, master: Member, offset: int) -> None:
     def fault_of(name: str) -> str:
         found = broker_requests.committed(master.address, name, TOPIC, 0)
-        return "" if found == offset else f"is at {found}"
+        return "" if found == offset or name == BROADCASTING else f"is at {found}"
     instances.await_each(f"commits of offset {offset}", fault_of)
 
 

@@ -22,6 +22,7 @@ import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /**
  * One instance of an application for system tests. tools/lib/deployments.py describes the arguments
@@ -80,7 +81,7 @@ public final class DeployedMember {
 
   private AutoCloseable start() throws ClientException, MQClientException {
     return switch (kind) {
-      case "push", "batch", "orderly", "pop", "relayed" -> push();
+      case "push", "batch", "orderly", "pop", "relayed", "broadcasting" -> push();
       case "lite" -> litePull();
       case "grpc", "fifo" -> grpc();
       default -> throw new IllegalArgumentException(kind);
@@ -124,6 +125,7 @@ public final class DeployedMember {
     chooseStart(consumer::setConsumeFromWhere, consumer::setConsumeTimestamp);
     if (kind.equals("relayed")) consumer.setNamesrvAddr(System.getenv("INTEROP_RELAY"));
     if (kind.equals("pop")) consumer.setClientRebalance(false);
+    if (kind.equals("broadcasting")) consumer.setMessageModel(MessageModel.BROADCASTING);
     for (var each : filters.entrySet()) consumer.subscribe(each.getKey(), selector(each.getValue()));
     if (kind.equals("orderly")) {
       consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
