@@ -9,6 +9,7 @@ the users, locks and leases that a master of the other version has written:
   dledger_rolling                   a DLedger group of three
   dledger_loaded                    the same while our client sends
   dledger_consumed                  the same under Apache's consumers, with a kill of the leader
+  dledger_owed                      the same while messages wait for a member with another filter
   pair_rolling, pair_master_first   a master and its slave, in both orders
 
 This one needs mqadmin in both directories:
@@ -36,7 +37,8 @@ import pytest
 
 from lib import broker_requests as broker
 from lib import closed_cluster, pop_requests, servers
-from lib.deployments import JAVA, USUAL, Deployment, Sender, create_load, judge, reports_of_drops
+from lib.deployments import (
+    JAVA, USUAL, Deployment, Load, Sender, create_load, judge, reports_of_drops)
 from lib.groups import SMALL_FILES, Group, Keys, Member, expect_equal_logs, others, wait_for
 from lib.loads import our_load
 
@@ -362,6 +364,42 @@ def test_dledger_consumed_skips_nothing(group: Group, new: Path,
             judge(load, deployment)
     assert not reports_of_drops(members)
     expect_equal_logs(*(member.store for member in members))
+
+
+@pytest.mark.clients(JAVA, "go")
+@pytest.mark.own_network
+def test_dledger_owed_messages_reach_a_late_member(group: Group, new: Path,
+                                                   request: pytest.FixtureRequest) -> None:
+    """CURSOR-9. The old member has passed them, and commits at the new master before that comes."""
+    members = group.start_dledger({**SMALL_FILES, "messageDelayLevel": " ".join(["1s"] * 18),
+                                   "subscriptionGraceMillis": 600_000})
+    loads = [Load("java_push", "push"), Load("go_push", "push")]
+    for load in loads:
+        create_load(group, load)
+    replace_namesrv(group, new)
+    sender = Sender(loads, members)
+    deployment = Deployment(loads, group, request.getfixturevalue("proxy"), sender)
+    request.addfinalizer(deployment.kill_all)
+    deployment.start("old1", "new1")
+    deployment.kill("new1")
+    leader = group.master(replicas=2)
+    numbers = [number for number in range(1, 44) if number % QUEUES]  # Queue 0 stays empty.
+    assert all(sender.send(leader, number) for number in numbers)
+    deployment.await_numbers("the messages with A", [
+        number for number in numbers if loads[0].selects("old1", number)])
+
+    for member in (*others(members, leader), leader):
+        member.stop()
+        member.program = new / "mqbroker"
+        member.start()
+        wait_for(f"the start of {member.name}", member.status)
+        leader = group.master(replicas=2)
+    assert sender.send(leader, 48)  # It has the tag A, and is the first one in queue 0.
+    deployment.await_each("a commit at the new master", lambda name: "" if broker.committed(
+        leader.address, name, name, 0) == 1 else "has made none")
+    deployment.start("new2")
+    deployment.await_numbers("the messages with B", numbers)
+    assert not reports_of_drops(members)
 
 
 def test_pair_rolling_keeps_all_state(group: Group, new: Path) -> None:
