@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/name_pattern.h"
 #include "console/incidents.h"
-#include "console/name_pattern.h"
 #include "runtime/replace_file.h"
 #include "wire/saved_text.h"
 

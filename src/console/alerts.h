@@ -16,7 +16,7 @@ namespace rmq::console {
 struct AlertRule {
   std::string name;
   std::string when;           // a measure: spec/console/api.md, "Alerts"
-  std::string subject = "*";  // name_pattern.h
+  std::string subject = "*";  // base/name_pattern.h
   int64_t above = 0;
   int64_t for_seconds = 0;
 };

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "base/name_pattern.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "console/json.h"
-#include "console/name_pattern.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 

@@ -14,7 +14,7 @@ namespace rmq::console {
 struct MaskRule {
   enum class Part : uint8_t { kBody, kField, kProperty };
 
-  std::string topic;  // name_pattern.h
+  std::string topic;  // base/name_pattern.h
   Part part = Part::kBody;
   std::vector<std::string> names;  // of fields or properties
 };

@@ -1,9 +1,9 @@
-// Patterns by which rules name topics, groups and brokers.
+// Patterns by which settings and rules name topics, groups and brokers.
 #pragma once
 
 #include <string_view>
 
-namespace rmq::console {
+namespace rmq {
 
 // A pattern is a name, or the begin of names with a '*' behind it.
 inline bool FitsPattern(std::string_view name, std::string_view pattern) {
@@ -15,4 +15,4 @@ inline bool IsPattern(std::string_view text) {
   return !text.empty() && !text.substr(0, text.size() - 1).contains('*');
 }
 
-}  // namespace rmq::console
+}  // namespace rmq
