@@ -41,12 +41,18 @@ Result<Handover::Batch> Handover::ReadOwned(Context& ctx, const Queue& queue, in
     return Fail(SharesChanged());
   }
   Batch batch{.next = std::max(got.next_begin.value, from)};
+  const GroupFilters* group = filters_.Find(GroupOfKey(queue.first));
+  const std::vector<SelectorPtr> known =
+      SelectorsOf(group == nullptr ? nullptr : group->Find(TopicOfKey(queue.first)));
   for (Bytes& record : got.messages) {
     Message message{.record = std::move(record)};
     RMQ_TRY(message.fields, wire::DecodeStoredMessage(message.record.view()));
     const int64_t offset = message.fields.queue_offset.value;
-    if (shared_.OwnerOf(queue, *shares, offset, message.fields.properties) != set) continue;
-    batch.messages.push_back(std::move(message));
+    const auto owner = shared_.OwnerOf(queue, *shares, offset, message.fields.properties);
+    if (!owner.has_value() && AnySelects(known, message.fields.properties)) {
+      batch.first_unshared = std::min(batch.first_unshared, offset);
+    }
+    if (owner == set) batch.messages.push_back(std::move(message));
   }
   return batch;
 }
@@ -90,7 +96,7 @@ Result<std::optional<QueueOffset>> Handover::CloseGap(Context& ctx, const Queue&
     std::erase_if(batch.messages,
                   [&](const Message& one) { return one.fields.queue_offset.value >= from; });
     // The reader is beyond the end of the queue if nothing could be read.
-    if (batch.next == at) return back;
+    if (batch.next == at || batch.first_unshared < from) return back;
     if (!batch.messages.empty() && !shared_.ReadsRetries(queue, reader.set)) return back;
     RMQ_TRY(StoreRetries(ctx, queue, batch.messages));
     at = batch.next;

@@ -47,6 +47,8 @@ class Handover {
   struct Batch {
     std::vector<Message> messages;
     int64_t next = 0;
+    // The first message that only a filter without a share selects (MEMBERS-7).
+    int64_t first_unshared = INT64_MAX;
   };
   // The messages of a set from its position `from` up to `until`.
   struct Tally {

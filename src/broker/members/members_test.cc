@@ -135,6 +135,26 @@ struct Rollout : PopDesk {
   TestMember fresh;
 };
 
+// CURSOR-9, MEMBERS-9. The old member has passed B1 at a broker of store format 5.
+SIM_TEST(DifferingMembers, AMemberThatIsAheadGoesBackForAFilterWithoutAShare) {
+  Rollout desk(ctx, sim);
+  desk.PutAll({"A0", "B1", "A2"});
+  desk.old.Commit();
+  desk.Wait(seconds(1));
+  ASSERT_TRUE(desk.broker.StopAndWait(ctx));
+  EditSavedTable(desk.broker, "owedMessages",
+                 R"({"owed":[{"group":"G","offsets":[1],"queueId":0,"topic":"T"}]})");
+  ASSERT_TRUE(desk.broker.StartAndWait(ctx));
+  desk.Restart();
+  desk.old.Subscribe("A");
+  desk.old.next = 3;
+  for (int i = 0; i < 2; ++i) desk.old.Pull();
+  desk.old.Commit();
+  desk.fresh.Subscribe("A || B");
+  desk.fresh.TakeQueue();
+  EXPECT_THAT(desk.fresh.Pull(), testing::Contains("B1"));
+}
+
 // MEMBERS-6.
 SIM_TEST(DifferingMembers, DivideTheQueuesAmongThoseWithTheSameFilters) {
   Rollout desk(ctx, sim);
