@@ -23,6 +23,15 @@ constexpr minutes kRecoveryStepTimeout{10};
 constexpr size_t kRecoveryIdSize = 32;  // in JSON
 constexpr std::string_view kSavedIdPrefix = "saved-";
 
+// CHANGE-3.
+void NoteRecoveryState(Request& request, const RecoveryEntry& entry, std::string_view state) {
+  if (entry.topic.empty()) return;
+  request.changed_values().Note(
+      fmt::format("Topic:{} recovery", entry.topic),
+      entry.is_available() ? std::string(wire::kRecoveryAvailable) : entry.state,
+      std::string(state));
+}
+
 RecoveryEntry EntryOfSaved(const ha::SavedRange& range) {
   return {.id = range.id, .kind = std::string(wire::kSavedRecordsKind), .time_ms = range.time_ms};
 }
@@ -90,6 +99,7 @@ Answer RecoveryService::Recover(Context& ctx, Request& request) {
       .phase = entry.is_removal() ? RecoveryPhase::kPrepare : RecoveryPhase::kCopy,
       .next = entry.from,
       .copied_behind = end};
+  NoteRecoveryState(request, entry, wire::kRecoveryRunning);
   RMQ_TRY(Write(ctx, change, entry, {.start = start}));
   return Report(request, order.id, saved);
 }
@@ -108,6 +118,7 @@ Answer RecoveryService::Discard(Context& ctx, Request& request) {
   if (entry.is_running() && entry.progress.has_value() && entry.progress->makes_topic) {
     update.note = "The recovery was stopped. The topic may be closed, with permission 0.";
   }
+  NoteRecoveryState(request, entry, wire::kRecoveryDiscarded);
   RMQ_TRY(Write(ctx, change, entry, std::move(update)));
   return Report(request, order.id, saved);
 }

@@ -104,7 +104,7 @@ journey("the audit tells an undo, a purge and a recovery by mqadmin in sentences
   await sees(page, "Undid a change of the offsets of the consumer group auditors.");
   await visit(page, "audit?source=servers");
   await sees(page, "Purged the topic Ledger.");
-  await sees(page, /Started to recover the messages of (Ledger|purged-)/);
+  await sees(page, /Started to recover the messages of .*Ledger/);
   assert.doesNotMatch(await page.locator("tbody").innerText(), /Sent the request|[{}[\]]/);
   assert.ok((await server.api("groups/auditors", "DELETE")).ok);
   assert.ok((await server.api("topics/Ledger", "DELETE")).ok);
