@@ -4,6 +4,7 @@ rmq_library(NAME store
     files/open_files.cc files/page_checksums.cc files/primary_file.cc files/replica_reset.cc
     files/state_file.cc
     index/index_file.cc index/index_service.cc
+    kept/extract_file.cc kept/extracts.cc kept/paged_file.cc
     log/commit_log.cc log/hot_tail.cc log/log_damage.cc log/log_scanner.cc
     queue/consume_queue.cc queue/consume_queue_store.cc queue/dispatch.cc queue/page_repairs.cc
     queue/queue_checksums.cc queue/queue_files.cc queue/queue_loader.cc queue/queue_pages.cc
@@ -13,8 +14,9 @@ rmq_library(NAME store
     timer/timer_checkpoint.cc timer/timer_counts.cc timer/timer_log.cc timer/timer_record.cc
     timer/timer_recovery.cc timer/timer_standby.cc timer/timer_store.cc timer/timer_wheel.cc
   UNIT
-    first_behind.cc floor_keeper.cc floors.cc indexer.cc local_message_store.cc message_reader.cc put_run.cc
-    record_reader.cc replicated_log.cc retention.cc scrubber.cc store_options.cc visit_messages.cc
+    extractor.cc first_behind.cc floor_keeper.cc floors.cc indexer.cc kept_reader.cc local_message_store.cc
+    message_reader.cc put_run.cc record_reader.cc
+ replicated_log.cc retention.cc scrubber.cc store_options.cc visit_messages.cc
     recovery/queue_replay.cc recovery/recovery.cc recovery/truncation.cc
     repair/queue_mender.cc repair/unit_search.cc repair/unreadable.cc
     write/appender.cc write/checkpointer.cc write/commit_queue.cc write/dispatcher.cc
@@ -35,6 +37,8 @@ rmq_test(NAME store_test SHARDS 2
     checksums_test.cc message_reader_test.cc message_store_test.cc replicated_log_test.cc retention_test.cc
     scrubber_test.cc store_failure_test.cc store_format_test.cc
   DEPS rmq::store rmq::sim rmq::store_image)
+
+rmq_test(NAME extracts_test SRCS kept/extracts_test.cc DEPS rmq::store rmq::sim)
 
 # Random operations, which take too long for the sanitizers.
 rmq_test(NAME store_random_test SRCS store_crash_test.cc UNIT store_model_test.cc

@@ -59,6 +59,8 @@ Result<void> FloorKeeper::SettleTopic(Context& ctx, const std::string& topic) {
 
 Result<void> FloorKeeper::SettleQueue(Context& ctx, const ConsumeQueueStore::QueueRef& queue) {
   const CommitLogOffset floor = state_.floors.Of(queue->topic());
+  if (queue->removed) return {};
+  RMQ_TRY(state_.extracts.SettleFloor(ctx, queue->topic(), queue->queue_id()));
   if (queue->removed || floor <= queue->front()) return {};
   if (state_.floors.HasEnded(*queue)) ended_.push_back(queue);
   ConsumeQueue::Floor& found = queue->floor;

@@ -10,6 +10,7 @@
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "store/log/log_scanner.h"
+#include "store/message_match.h"
 #include "store/repair/unreadable.h"
 #include "wire/index_keys.h"
 #include "wire/message.h"
@@ -23,20 +24,6 @@ constexpr int kIndexSlice = 2048;  // messages read for the index before others 
 constexpr milliseconds kRetryDelay{1000};
 constexpr int kMostIndexSearches = 8;
 constexpr size_t kMostCandidatesOfARepair = 100'000;
-
-bool HasKey(const wire::StoredMessage& message, std::string_view key) {
-  for (const auto [name, value] : wire::PropertiesView(message.properties)) {
-    if (name == wire::kPropertyUniqKey && value == key) return true;
-    if (name != wire::kPropertyKeys) continue;
-    std::string_view rest = value;
-    while (!rest.empty()) {
-      const size_t end = std::min(rest.find(wire::kKeySeparator), rest.size());
-      if (rest.substr(0, end) == key) return true;
-      rest.remove_prefix(std::min(end + 1, rest.size()));
-    }
-  }
-  return false;
-}
 
 // Empty: the index has no entry for the message.
 std::string_view FirstIndexKey(const wire::StoredMessage& message) {
@@ -206,6 +193,7 @@ Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::st
     result.messages.clear();
     for (const CommitLogOffset candidate : candidates) {
       if (result.messages.size() == wanted) break;
+      if (candidate < state_.log->min_offset()) continue;  // Extracts have their own index.
       Result<Bytes> record = reader_.MessageAt(ctx, candidate);
       if (!record.has_value()) {
         RMQ_REACHED("store: an indexed message can't be read");
@@ -218,7 +206,7 @@ Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::st
       }
       RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
       const bool in_time = message.store_time >= begin && message.store_time <= end;
-      if (in_time && message.topic == topic && HasKey(message, key)) {
+      if (in_time && message.topic == topic && HasIndexKey(message, key)) {
         result.messages.push_back(std::move(*record));
       }
     }

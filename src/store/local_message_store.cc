@@ -28,6 +28,20 @@ constexpr std::string_view kAbortFile = "abort";
 constexpr std::string_view kLockFile = "lock";
 constexpr seconds kMostIndexingAtTheEnd{5};
 
+// RETAIN-9. Repeats `read` if a file has gone meanwhile. Its messages may be in another one now.
+template <typename Read>
+auto ReadStably(const StoreState& state, const Read& read) {
+  for (;;) {
+    const CommitLogOffset begin = state.log->min_offset();
+    const uint64_t file_changes = state.extracts.file_changes();
+    auto result = read();
+    if (state.log->min_offset() == begin && state.extracts.file_changes() == file_changes) {
+      return result;
+    }
+    RMQ_REACHED("store: messages expired under their reader");
+  }
+}
+
 }  // namespace
 
 Result<std::unique_ptr<MessageStore>> MessageStore::Open(Context& ctx, runtime::Runtime& runtime,
@@ -72,7 +86,9 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
       std::ranges::any_of(entries, [](const auto& entry) { return entry.name == kAbortFile; });
   Recovery recovery(state_, std::move(checkpoint), was_aborted_);
   RMQ_TRY(recovery.Run(ctx));
-  state_.disk.Watch(*state_.log, state_.positions, state_.options.root);
+  RMQ_TRY(state_.extracts.Load(ctx, *state_.log, state_.options.accept_data_loss));
+  state_.disk.Watch(*state_.log, state_.positions, state_.extracts.bytes_on_disk(),
+                    state_.options.root);
   RMQ_TRY(CheckDiskSize(ctx));
   RMQ_TRY(state_.checkpoint, CheckpointFile::Open(ctx, *state_.directory));
   // In this order: a checkpoint that says "clean" must not meet a running store.
@@ -184,6 +200,8 @@ Result<void> LocalMessageStore::MarkCleanExit(Context& ctx) {
 
 Result<void> LocalMessageStore::TruncateTo(Context& ctx, CommitLogOffset end) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a truncation is slow");
+  // KEPT-33: the next log may have other messages at the same offsets.
+  if (end == CommitLogOffset{}) RMQ_TRY(state_.extracts.RemoveAll(ctx));
   RMQ_TRY(const auto indexing, indexer_.Lock(ctx));
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   RMQ_TRY(appender_.Hold(ctx));
@@ -264,15 +282,7 @@ Result<PutResult> LocalMessageStore::Put(Context& ctx, MessageToStore message) {
 
 Result<GetResult> LocalMessageStore::Get(Context& ctx, const GetRequest& request) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a read of a queue is slow");
-  for (;;) {
-    const CommitLogOffset begin = state_.log->min_offset();
-    Result<GetResult> result = reader_.Get(&ctx, request);
-    const bool missed = result.has_value() ? result->status == GetStatus::kOffsetFoundNull
-                                           : result.error().code() == ErrorCode::kNotFound;
-    if (!missed || state_.log->min_offset() == begin) return Counted(request, std::move(result));
-    RMQ_REACHED("store: messages expired under their reader");
-    // What it was about to read has expired. Now the queue begins behind it (RETAIN-9).
-  }
+  return Counted(request, ReadStably(state_, [&] { return reader_.Get(&ctx, request); }));
 }
 
 Result<GetResult> LocalMessageStore::TryGet(const GetRequest& request) {
@@ -296,7 +306,7 @@ bool LocalMessageStore::IsHidden(const wire::StoredMessage& message) const {
 Result<Bytes> LocalMessageStore::MessageAt(Context& ctx, CommitLogOffset offset) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a read of one message is slow");
   CountWork(1);
-  RMQ_TRY(Bytes record, reader_.MessageAt(ctx, offset));
+  RMQ_TRY(Bytes record, ReadStably(state_, [&] { return reader_.MessageAt(ctx, offset); }));
   const auto message = wire::DecodeStoredMessage(record.view());
   if (offset >= state_.positions.committed() ||
       (message.has_value() && (message->topic == kMetadataTopic || IsHidden(*message)))) {
@@ -309,7 +319,16 @@ Result<QueryResult> LocalMessageStore::Query(Context& ctx, std::string_view topi
                                              std::string_view key, int32_t max, WallTime begin,
                                              WallTime end) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a search by key is slow");
-  RMQ_TRY(QueryResult found, indexer_.Query(ctx, topic, key, max, begin, end));
+  const auto query = [&]() -> Result<QueryResult> {
+    RMQ_TRY(QueryResult in_log, indexer_.Query(ctx, topic, key, max, begin, end));
+    if (state_.extracts.keeps_nothing() || max <= 0) return in_log;
+    const auto wanted = static_cast<size_t>(std::min(max, state_.options.max_query_count));
+    RMQ_TRY(const std::vector<Bytes> kept,
+            reader_.kept().Query(ctx, topic, key, wanted - in_log.messages.size(), begin, end));
+    in_log.messages.insert(in_log.messages.begin(), kept.rbegin(), kept.rend());
+    return in_log;
+  };
+  RMQ_TRY(QueryResult found, ReadStably(state_, query));
   std::erase_if(found.messages, [&](const Bytes& record) {
     const auto message = wire::DecodeStoredMessage(record.view());
     return message.has_value() && IsHidden(*message);
@@ -327,7 +346,7 @@ std::optional<QueueOffset> LocalMessageStore::MinOffset(std::string_view topic,
                                                         int32_t queue_id) const {
   const auto queue = state_.FindReadable(topic, queue_id);
   if (queue == nullptr) return std::nullopt;
-  return state_.floors.MinOf(*queue);
+  return state_.MinOf(*queue);
 }
 
 std::optional<QueueOffset> LocalMessageStore::MaxOffset(std::string_view topic,
@@ -341,17 +360,24 @@ Result<ConsumeQueueUnit> LocalMessageStore::UnitAt(Context& ctx, std::string_vie
                                                    int32_t queue_id, QueueOffset offset) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a read of a queue entry is slow");
   CountWork(1);
-  return reader_.UnitAt(ctx, topic, queue_id, offset);
+  return ReadStably(state_, [&] { return reader_.UnitAt(ctx, topic, queue_id, offset); });
+}
+
+Result<std::vector<ConsumeQueueUnit>> LocalMessageStore::UnitsFrom(Context& ctx,
+                                                                   std::string_view topic,
+                                                                   int32_t queue_id,
+                                                                   QueueOffset from, size_t count) {
+  return ReadStably(state_, [&] { return reader_.UnitsFrom(ctx, topic, queue_id, from, count); });
 }
 
 Result<WallTime> LocalMessageStore::EarliestStoreTime(Context& ctx, std::string_view topic,
                                                       int32_t queue_id) {
   RMQ_TRY(state_.CheckUsable());
   const auto queue = state_.FindReadable(topic, queue_id);
-  if (queue == nullptr || state_.floors.MinOf(*queue) == queue->max()) {
+  if (queue == nullptr || state_.MinOf(*queue) == queue->max()) {
     return Fail(ErrorCode::kNotFound, fmt::format("{} queue {} is empty", topic, queue_id));
   }
-  return reader_.StoreTimeOf(ctx, queue, state_.floors.MinOf(*queue));
+  return ReadStably(state_, [&] { return reader_.StoreTimeOf(ctx, queue, state_.MinOf(*queue)); });
 }
 
 Result<WallTime> LocalMessageStore::EarliestStoreTime(Context& ctx) {
@@ -362,7 +388,8 @@ Result<QueueOffset> LocalMessageStore::OffsetByTime(Context& ctx, std::string_vi
                                                     int32_t queue_id, WallTime time,
                                                     TimeBoundary boundary) {
   RMQ_BUGGIFY_PAUSE(ctx, "store: a search by time is slow");
-  return reader_.OffsetByTime(ctx, topic, queue_id, time, boundary);
+  return ReadStably(state_,
+                    [&] { return reader_.OffsetByTime(ctx, topic, queue_id, time, boundary); });
 }
 
 // --- the rest ---
@@ -423,7 +450,8 @@ Result<int> LocalMessageStore::CleanExpiredQueues(Context& ctx, const QueuePredi
   RMQ_TRY(state_.CheckUsable());
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   const auto may_go = [&](const ConsumeQueue& queue) {
-    return queue.expired() && !in_use(queue.topic(), queue.queue_id());
+    return queue.expired() && !in_use(queue.topic(), queue.queue_id()) &&
+           state_.extracts.choice().Find(queue.topic(), queue.queue_id()) == nullptr;
   };
   std::vector<ConsumeQueueStore::QueueRef> unused;
   for (const std::string& topic : state_.queues->Topics()) {
@@ -447,11 +475,16 @@ Result<int> LocalMessageStore::CleanExpiredQueues(Context& ctx, const QueuePredi
 }
 
 QueueInfo LocalMessageStore::InfoOf(const ConsumeQueue& queue) const {
+  // A queue whose messages have all left the log may not know where they lay.
+  const ExtractRun* kept = state_.extracts.keeps_nothing()
+                               ? nullptr
+                               : state_.extracts.FindLast(queue.topic(), queue.queue_id());
   return {.topic = queue.topic(),
           .queue_id = queue.queue_id(),
-          .min = state_.floors.MinOf(queue),
+          .min = state_.MinOf(queue),
           .max = queue.max(),
-          .last_offset = queue.last_offset()};
+          .last_offset =
+              std::max(queue.last_offset(), kept == nullptr ? CommitLogOffset{} : kept->log_end)};
 }
 
 std::vector<QueueInfo> LocalMessageStore::Queues(std::string_view topic) const {

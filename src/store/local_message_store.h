@@ -52,9 +52,7 @@ class LocalMessageStore final : public MessageStore {
                                   QueueOffset offset) override;
   Result<std::vector<ConsumeQueueUnit>> UnitsFrom(Context& ctx, std::string_view topic,
                                                   int32_t queue_id, QueueOffset from,
-                                                  size_t count) override {
-    return reader_.UnitsFrom(ctx, topic, queue_id, from, count);
-  }
+                                                  size_t count) override;
   bool InMemory(CommitLogOffset offset) const override { return state_.InMemory(offset); }
   CommitLogOffset MinCommitLogOffset() const override { return state_.log->min_offset(); }
   CommitLogOffset MaxCommitLogOffset() const override { return state_.positions.readable(); }
@@ -80,6 +78,8 @@ class LocalMessageStore final : public MessageStore {
   void KeepWhatIsNeeded(std::function<Pin()> oldest) override {
     state_.oldest_needed = std::move(oldest);
   }
+  void ChooseKeptMessagesBy(Chooser choose) override { state_.choose_kept = std::move(choose); }
+  Extracts& extracts() override { return state_.extracts; }
   void DeleteExpired() override { retention_.DeleteExpired(); }
   Result<void> DeleteTopic(Context& ctx, std::string_view topic) override;
   Result<int> CleanExpiredQueues(Context& ctx, const QueuePredicate& in_use,

@@ -10,6 +10,7 @@
 #include "base/marks.h"
 #include "base/sim_assert.h"
 #include "store/log/log_scanner.h"
+#include "store/message_match.h"
 #include "store/queue/dispatch.h"
 #include "store/repair/unreadable.h"
 #include "wire/message.h"
@@ -23,19 +24,6 @@ constexpr size_t kUnitsPerGet = 256;
 constexpr int64_t kWidestGap = 8 << 10;
 // The most that one reader has the disk fetch ahead.
 constexpr int64_t kMostPrefetchedBytes = 4 << 20;
-
-// The first step of filtering.
-bool MayMatch(const MessageFilter* filter, const ConsumeQueueUnit& unit) {
-  return filter == nullptr || IsPlaceOfTagsCode(unit.tags_code) ||
-         filter->MatchesTagsCode(unit.tags_code);
-}
-
-// The second step: some filters ask for more than a unit has.
-bool MatchesRecord(const MessageFilter* filter, Slice record) {
-  if (filter == nullptr || !filter->looks_at_properties()) return true;
-  const auto message = wire::DecodeStoredMessage(record);
-  return message.has_value() && filter->MatchesProperties(message->properties);
-}
 
 // Where the messages end that are worth one read with `first`.
 CommitLogOffset EndOfNeighbours(const ConsumeQueueUnit& first,
@@ -292,7 +280,7 @@ std::optional<GetStatus> MessageReader::StatusOutside(const GetRequest& request,
                                                       GetResult& result) const {
   result.next_begin = QueueOffset{0};
   if (queue == nullptr) return GetStatus::kNoMatchedLogicQueue;
-  result.min = state_.floors.MinOf(*queue);
+  result.min = state_.MinOf(*queue);
   result.max = queue->max();
   RMQ_SIM_ASSERT(result.min <= result.max);
   if (result.max.value == 0) return GetStatus::kNoMessageInQueue;
@@ -326,6 +314,15 @@ bool MessageReader::MayGrowAtFront(const ConsumeQueue& queue) const {
 // The same as ConsumeQueueStore::Read, but waits while a replica may fill a hole among the units.
 Result<std::vector<ConsumeQueueUnit>> MessageReader::ReadRepairedUnits(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset from, size_t count) {
+  if (from < queue->min() && from >= state_.MinOf(*queue)) {
+    std::vector<ConsumeQueueUnit> units;
+    const QueueOffset until = from + std::min(static_cast<int64_t>(count), queue->min() - from);
+    RMQ_TRY(kept_.AddUnits(ctx, *queue, from, until, units));
+    if (units.size() == count || until >= queue->max()) return units;
+    RMQ_TRY(const auto rest, ReadRepairedUnits(ctx, queue, until, count - units.size()));
+    units.insert(units.end(), rest.begin(), rest.end());
+    return units;
+  }
   for (;;) {
     const uint64_t repair_count = state_.repair_count;
     std::vector<ConsumeQueueUnit> units;
@@ -347,6 +344,12 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
   }
   if (const auto status = StatusOutside(request, queue.get(), result)) {
     result.status = *status;
+    return result;
+  }
+
+  if (request.from < queue->min()) {
+    if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
+    RMQ_TRY(kept_.Get(*ctx, request, queue->min(), result));
     return result;
   }
 
@@ -449,7 +452,7 @@ Result<Bytes> MessageReader::MessageAt(Context& ctx, CommitLogOffset offset) {
   };
   RMQ_SOMETIMES("store: an expired message is asked for by its place",
                 offset < state_.log->min_offset());
-  if (offset < state_.log->min_offset()) return not_found("expired");
+  if (offset < state_.log->min_offset()) return kept_.MessageAt(ctx, offset);
   if (state_.positions.readable() - offset < static_cast<int64_t>(wire::kMinStoredMessageSize) ||
       state_.log->SpaceLeft(offset) < static_cast<int64_t>(wire::kMinStoredMessageSize)) {
     return not_found("behind the end");
@@ -488,7 +491,7 @@ Result<std::vector<ConsumeQueueUnit>> MessageReader::UnitsFrom(Context& ctx, std
                                                                size_t count) {
   RMQ_TRY(state_.CheckUsable());
   const ConsumeQueueStore::QueueRef queue = state_.FindReadable(topic, queue_id);
-  if (queue == nullptr || from < state_.floors.MinOf(*queue) || from >= queue->max()) return {};
+  if (queue == nullptr || from < state_.MinOf(*queue) || from >= queue->max()) return {};
   return ReadRepairedUnits(ctx, queue, from, count);
 }
 
@@ -510,7 +513,9 @@ Result<WallTime> MessageReader::StoreTimeOf(Context& ctx, const ConsumeQueueStor
 
 Result<WallTime> MessageReader::StoreTimeAt(Context& ctx, CommitLogOffset at) {
   RecordReader::Block block;
-  RMQ_TRY(const Bytes head, records_.Read(&ctx, at, wire::kStoreTimeHeadSize, block));
+  RMQ_TRY(const Bytes head, at < state_.log->min_offset()
+                                ? kept_.MessageAt(ctx, at)
+                                : records_.Read(&ctx, at, wire::kStoreTimeHeadSize, block));
   const std::optional<WallTime> time = wire::PeekStoreTime(head.view());
   if (!time.has_value() ||
       LoadBigEndian<int64_t>(head.data() + wire::kPhysicalOffsetAt) != at.value) {
@@ -526,16 +531,17 @@ Result<std::optional<MessageReader::Dated>> MessageReader::NextDated(
   for (size_t count = 1; from < until; count = kUnitsPerGet) {
     RMQ_TRY(const auto units, ReadRepairedUnits(ctx, queue, from, count));
     if (units.empty()) {
-      if (queue->removed || from >= queue->min()) break;
+      const QueueOffset min = state_.MinOf(*queue);
+      if (queue->removed || from >= min) break;
       RMQ_REACHED("store: units expired while a time was looked for");
-      return Dated{.at = std::min(queue->min(), until) + -1, .time = WallTime{-1}};
+      return Dated{.at = std::min(min, until) + -1, .time = WallTime{-1}};
     }
     for (const ConsumeQueueUnit& unit : units) {
       if (from >= until) break;
       const QueueOffset at = from;
       from = from + 1;
       if (unit.hole() || state_.damage.Find(unit.offset) != nullptr) continue;
-      if (unit.offset < state_.log->min_offset()) return Dated{.at = at, .time = WallTime{-1}};
+      if (at < state_.MinOf(*queue)) return Dated{.at = at, .time = WallTime{-1}};
       const Result<WallTime> stored = StoreTimeAt(ctx, unit.offset);
       if (stored.has_value()) return Dated{.at = at, .time = *stored};
       const ErrorCode code = stored.error().code();
@@ -555,7 +561,7 @@ Result<QueueOffset> MessageReader::OffsetByTime(Context& ctx, std::string_view t
   RMQ_TRY(state_.CheckUsable());
   const ConsumeQueueStore::QueueRef queue = state_.FindReadable(topic, queue_id);
   if (queue == nullptr) return QueueOffset{0};
-  const QueueOffset min = state_.floors.MinOf(*queue);
+  const QueueOffset min = state_.MinOf(*queue);
   QueueOffset low = min;
   QueueOffset high = queue->max();
   // The first message that lies behind the boundary.

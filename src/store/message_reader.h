@@ -1,6 +1,6 @@
 // MessageReader answers what MessageStore is asked about stored messages: by queue and offset, by
 // position, by time. Hot data comes from memory without suspending, as views of the hot tail; the
-// rest is read from the CommitLog's files.
+// rest is read from the CommitLog's files, or by a KeptReader from the extracts.
 //
 // Readers see nothing at or behind StoreState::readable (invariant I4). Part of one MessageStore,
 // on its executor; any number of fibers may call.
@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "store/kept_reader.h"
 #include "store/message_store.h"
 #include "store/queue/consume_queue_store.h"
 #include "store/record_reader.h"
@@ -23,7 +24,7 @@ namespace rmq::store {
 class MessageReader {
  public:
   MessageReader(StoreState& state, RecordReader& records, QueueMender& mender)
-      : state_(state), records_(records), mender_(mender) {}
+      : state_(state), records_(records), mender_(mender), kept_(state) {}
 
   // `ctx` null: never suspends, kWouldBlock instead.
   Result<GetResult> Get(Context* ctx, const GetRequest& request);
@@ -37,6 +38,7 @@ class MessageReader {
                                QueueOffset offset);
   Result<QueueOffset> OffsetByTime(Context& ctx, std::string_view topic, int32_t queue_id,
                                    WallTime time, TimeBoundary boundary);
+  KeptReader& kept() { return kept_; }
   // Of the first message of the log.
   Result<WallTime> FirstStoreTime(Context& ctx);
 
@@ -93,6 +95,7 @@ class MessageReader {
   StoreState& state_;
   RecordReader& records_;
   QueueMender& mender_;
+  KeptReader kept_;
 };
 
 }  // namespace rmq::store

@@ -44,6 +44,7 @@
 
 namespace rmq::store {
 
+class Extracts;
 class Floors;
 class ReplicatedLog;
 
@@ -135,7 +136,7 @@ struct QueueInfo {
   CommitLogOffset last_offset;  // the end of its last message; 0: not known
 };
 
-// Messages are about to go, because they have expired or because the disk is nearly full.
+// Messages have gone, because they have expired or because the disk is nearly full.
 struct Expiry {
   struct Queue {
     std::string_view topic;
@@ -146,6 +147,13 @@ struct Expiry {
   CommitLogOffset log_begin;  // what lies before this goes
   bool forced = false;        // although fileReservedTime is not over
   std::vector<Queue> queues;  // that lose messages
+};
+
+// Why the log's oldest file is about to be deleted.
+enum class DeletionCause : uint8_t {
+  kExpired,
+  kShortDisk,  // Only the messages that have been consumed may go (KEPT-4).
+  kForced,     // cleanFileForciblyEnable: all may go, those of the extracts first.
 };
 
 struct StoreStats {
@@ -263,7 +271,7 @@ class MessageStore {
   // `arrived` is called for every message that becomes readable, in the order of the log; it must
   // not suspend, and may call Try… and PutAsync. It lives as long as the store.
   virtual void OnArrival(ArrivalCallback arrived) = 0;
-  // `expiring` is called before messages go, so that somebody can say who has not read them; it
+  // `expiring` is called when messages go, so that somebody can say who has not read them; it
   // must not suspend. It lives as long as the store.
   virtual void OnExpiry(ExpiryCallback expiring) = 0;
   // Makes durable what is readable now, whatever the flush mode.
@@ -279,16 +287,23 @@ class MessageStore {
   // From the next look on. Nothing goes before an interval is set, so that who wants to know of it
   // (OnExpiry) can be ready.
   virtual void SetRetention(RetentionOptions options) = 0;
-  // Log files from the place on that `oldest` pins do not expire; on a disk that is nearly full
-  // they go all the same. `oldest` must not suspend, and lives as long as the store.
+  // Log files from the place on that `oldest` pins are deleted only by force. `oldest` must not
+  // suspend, and lives as long as the store.
   virtual void KeepWhatIsNeeded(std::function<Pin()> oldest) = 0;
+  // `choose` is called before the oldest log file is deleted, and brings the choice of extracts()
+  // up to date. Unless it is deleted by force, the file stays while `choose` fails. `choose` lives
+  // as long as the store.
+  using Chooser = std::function<Result<void>(Context&, DeletionCause)>;
+  virtual void ChooseKeptMessagesBy(Chooser choose) = 0;
+  // The messages that have outlived their log files.
+  virtual Extracts& extracts() = 0;
   // Soon removes what is older than fileReservedTime, whatever the hour.
   virtual void DeleteExpired() = 0;
 
   // Forgets the queues of a topic; its messages stay in the log until they expire. A later message
   // of the topic starts with queue offset 0.
   virtual Result<void> DeleteTopic(Context& ctx, std::string_view topic) = 0;
-  // Forgets the queues whose messages have all expired and that are not `in_use`, in the same way;
+  // Forgets the queues whose messages are all gone and that are not `in_use`, in the same way;
   // `forgotten` is called in the step in which one is. Returns how many.
   using QueuePredicate = std::function<bool(std::string_view topic, int32_t queue_id)>;
   using QueueCallback = std::function<void(std::string_view topic, int32_t queue_id)>;

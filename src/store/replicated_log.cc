@@ -363,6 +363,7 @@ Result<void> ReplicatedLog::BeginAt(Context& ctx, CommitLogOffset at) {
   state_.positions.ResetTo(at);
   state_.hot.Reset(at);
   RMQ_SIM_ASSERT(begin() == at);
+  state_.extracts.Wake();
   return state_.queues->Expire(ctx, at);
 }
 

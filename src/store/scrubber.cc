@@ -64,7 +64,21 @@ Result<void> Scrubber::Pass(Context& ctx) {
   for (int64_t i = 0; i < count; ++i) {
     RMQ_TRY(ScrubFile(ctx, begin + (first + i) % count * file_size));
   }
-  return ScrubIndex(ctx);
+  RMQ_TRY(ScrubIndex(ctx));
+  return ScrubExtracts(ctx);
+}
+
+// KEPT-32. A read that fails marks its extract as damaged.
+Result<void> Scrubber::ScrubExtracts(Context& ctx) {
+  for (const auto& [begin, file] : Extracts::Files(state_.extracts.files())) {
+    for (int64_t at = 0; at < file->size() && !file->is_damaged; at += kBytesBetweenPauses) {
+      const int64_t size = std::min(kBytesBetweenPauses, file->size() - at);
+      if (!file->Read(ctx, at, size).has_value()) break;
+      RMQ_TRY(Pace(ctx, size));
+    }
+    if (file->is_damaged) state_.extracts.Wake();
+  }
+  return {};
 }
 
 Result<void> Scrubber::ScrubFile(Context& ctx, CommitLogOffset file) {

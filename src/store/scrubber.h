@@ -41,6 +41,7 @@ class Scrubber {
   Result<void> CompareQueue(Context& ctx, const ExpectedUnits& expected);
   Result<void> RepairQueue(Context& ctx, const ExpectedUnits& expected);
   Result<void> ScrubIndex(Context& ctx);
+  Result<void> ScrubExtracts(Context& ctx);
   Result<void> Pace(Context& ctx, int64_t bytes);
 
   StoreState& state_;

@@ -22,6 +22,7 @@
 #include "store/files/checksum_files.h"
 #include "store/floors.h"
 #include "store/index/index_service.h"
+#include "store/kept/extracts.h"
 #include "store/log/commit_log.h"
 #include "store/log/hot_tail.h"
 #include "store/log/log_damage.h"
@@ -50,6 +51,7 @@ struct StoreState {
   RetentionOptions retention;  // as it is now
   DiskUse disk;
   std::function<Pin()> oldest_needed;    // may be empty
+  MessageStore::Chooser choose_kept;     // may be empty
   MessageStore::TopicGuard topic_guard;  // may be empty
   // HA-6: deleted at this replica since the last checkpoint. They take no message before the next.
   std::set<std::string, std::less<>> newly_deleted_topics;
@@ -84,9 +86,12 @@ struct StoreState {
 
   TopicDeletions deletions;
   Floors floors;
-  // Messages of `topic` in front of this may be of an earlier life, with the same queue offsets.
-  CommitLogOffset BeginOfLife(std::string_view topic) const {
-    return std::max(deletions.Find(topic).value_or(CommitLogOffset{}), floors.EndOfLastLife(topic));
+  Extracts extracts{runtime, floors, deletions};
+  // The first offset that readers get. It lies in front of the queue's own if messages are kept.
+  QueueOffset MinOf(const ConsumeQueue& queue) const {
+    const QueueOffset in_log = floors.MinOf(queue);
+    if (extracts.keeps_nothing()) return in_log;
+    return std::min(in_log, extracts.MinOf(queue.topic(), queue.queue_id()).value_or(in_log));
   }
   // The queue as readers see it. Null: there is none, or it has ended (LITE-9).
   ConsumeQueueStore::QueueRef FindReadable(std::string_view topic, int32_t queue_id) const {

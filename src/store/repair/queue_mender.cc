@@ -117,7 +117,7 @@ Result<void> QueueMender::Restore(Context& ctx, std::span<const Appender::Copy> 
   std::vector<WriteBatch::Entry> lacking;
   const auto look_at = [&](const wire::StoredMessage& message, std::string_view topic,
                            int32_t queue_id, QueueOffset at) -> Result<void> {
-    if (message.physical_offset < state_.BeginOfLife(topic)) return {};
+    if (message.physical_offset < state_.extracts.BeginOfLife(topic)) return {};
     auto queue = state_.queues->FindOrMake(topic, queue_id);
     RMQ_TRY(const bool lacks, state_.queues->LacksEntry(ctx, queue, at));
     if (lacks) {

@@ -395,7 +395,7 @@ SIM_TEST(QueueMender, ALongSearchDoesNotKeepTheDiskFull) {
   sim.disk().DropCache();
   sim.disk().SetThrottle(/*operations_per_second=*/5, 0);
   sim.disk().SetCapacity(sim.disk().used_bytes());
-  store->SetRetention({.interval = seconds(1)});
+  store->SetRetention({.forced_enabled = true, .interval = seconds(1)});
   ctx.SleepFor(seconds(15)).value();
   EXPECT_GT(store->Stats().forced_file_count, 0);
   sim.disk().SetCapacity(uint64_t{1} << 40);

@@ -27,7 +27,7 @@ bool IsUnreadable(const Error& error) {
 
 // What was deleted lies in front of all messages of a queue.
 UnitSearch::Surroundings UnitSearch::WholeLog(const ConsumeQueue& queue) const {
-  return {.from = std::max(state_.log->min_offset(), state_.BeginOfLife(queue.topic())),
+  return {.from = std::max(state_.log->min_offset(), state_.extracts.BeginOfLife(queue.topic())),
           .to = std::max(state_.positions.readable(), state_.positions.synced()),
           .cut_count = state_.hot.resets()};
 }
