@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/assert.h"
@@ -27,6 +28,7 @@ constexpr int64_t kLongestAgeMs = int64_t{100} * 365 * 24 * 3600 * 1000;
 
 std::string_view WordsFor(Deletion reason) {
   if (reason == Deletion::kGoneAtMaster) return "as the master has removed it";
+  if (reason == Deletion::kConsumed) return "for its consumed messages";
   return reason == Deletion::kEarly ? "although not expired" : "expired";
 }
 
@@ -82,18 +84,22 @@ void Retention::Look(Context& ctx) {
 }
 
 Result<void> Retention::Clean(Context& ctx) {
+  RMQ_TRY(extractor_.Tidy(ctx, /*shrinks=*/false));
   RMQ_TRY(state_.disk.Measure(ctx));
+  const bool is_asked = by_hand_;
   const Result<void> log = CleanLog(ctx);
   state_.log_cleaned.NotifyAll();
   state_.disk.LogChanges();
   // Also if the log could not be cleaned: it frees space, too.
   RMQ_TRY(CleanDerived(ctx));
-  return log;
+  RMQ_TRY(log);
+  return extractor_.Tidy(ctx, /*shrinks=*/is_asked || state_.disk.Plan().wants_expired);
 }
 
 // --- the log ---
 
 Result<void> Retention::CleanLog(Context& ctx) {
+  unextracted_ = {};
   for (int count = 0; count < state_.retention.files_at_a_time; ++count) {
     RMQ_TRY(const SpacePlan plan, JudgeOldest(ctx));
     if (!plan.deletes()) {
@@ -101,7 +107,10 @@ Result<void> Retention::CleanLog(Context& ctx) {
       state_.disk.ForgetNoSpace();
       return {};
     }
-    RMQ_TRY(const bool removed, RemoveOldest(ctx, plan.deletion));
+    const bool had_failed = unextracted_.from != Pin{}.from;
+    RMQ_TRY(const bool removed, FreeOldest(ctx, plan.deletion));
+    // The policy has to hear of a failed extract, and may delete the file by force.
+    if (!had_failed && unextracted_.from != Pin{}.from) continue;
     RMQ_SOMETIMES("store: a log file can't go yet", !removed);
     if (!removed) return {};
     state_.log_cleaned.NotifyAll();
@@ -124,7 +133,7 @@ Result<SpacePlan> Retention::JudgeOldest(Context& ctx) {
     RMQ_TRY(const nanoseconds age, AgeOfOldest(ctx));
     is_expired = age >= state_.retention.reserved;
   }
-  Pin pin = FindPin(ctx);
+  Pin pin = unextracted_.from == oldest ? unextracted_ : FindPin(ctx);
   state_.disk.NoteOldest(is_expired && oldest == state_.log->min_offset(), std::move(pin));
   const SpacePlan plan = state_.disk.Plan();
   RMQ_SOMETIMES("store: an expired log file is still needed",
@@ -168,11 +177,49 @@ Result<bool> Retention::IsPromised(Context& ctx, CommitLogOffset end) {
   return checkpointer_.promised() >= end;
 }
 
+Result<void> Retention::Choose(Context& ctx, Deletion reason) {
+  if (!state_.choose_kept) {
+    if (reason != Deletion::kConsumed) return {};
+    return Fail(ErrorCode::kUnavailable, "it is not known what has been consumed");
+  }
+  using enum DeletionCause;
+  if (reason == Deletion::kEarly) return state_.choose_kept(ctx, kForced);
+  return state_.choose_kept(ctx, reason == Deletion::kExpired ? kExpired : kShortDisk);
+}
+
+// KEPT-10. Deletes the oldest log file, or by force the oldest extract. False: it can't yet.
+Result<bool> Retention::FreeOldest(Context& ctx, Deletion reason) {
+  const CommitLogOffset oldest = state_.log->min_offset();
+  RMQ_TRY(const bool promised, IsPromised(ctx, oldest + state_.log->file_size()));
+  if (!promised) return false;
+  const size_t chosen_count = state_.extracts.choice().files.size();
+  Result<void> kept = Choose(ctx, reason);
+  if (oldest != state_.log->min_offset()) return false;
+  if (reason == Deletion::kEarly) {
+    if (state_.extracts.choice().files.size() >= chosen_count) return RemoveOldest(ctx, reason);
+    RMQ_TRY(extractor_.Tidy(ctx, /*shrinks=*/false));
+    return true;
+  }
+  const uint64_t cut_count = state_.hot.resets();
+  auto paused = state_.disk.PauseMeasuring();
+  if (kept.has_value()) kept = extractor_.ExtractOldest(ctx);
+  if (cut_count != state_.hot.resets()) return false;
+  if (kept.has_value()) {
+    RMQ_TRY(const bool removed, RemoveOldest(ctx, reason));
+    paused.reset();
+    // Writes that wait for this deletion must not count on the room of the extract.
+    if (!state_.extracts.keeps_nothing()) RMQ_TRY(state_.disk.Measure(ctx));
+    return removed;
+  }
+  RMQ_TRY(ctx.Check());
+  RMQ_REACHED("store: a log file stays since its kept messages can't be extracted");
+  unextracted_ = {.from = oldest, .holder = Pin::Holder::kKept, .name = kept.error().message()};
+  return false;
+}
+
 Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
   const bool is_forced = reason != Deletion::kExpired;
   const CommitLogOffset end = state_.log->min_offset() + state_.log->file_size();
-  RMQ_TRY(const bool promised, IsPromised(ctx, end));
-  if (!promised) return false;
   RMQ_BUGGIFY_PAUSE(ctx, "store: a log file is removed late");
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   // The log may have been truncated meanwhile.
@@ -184,14 +231,13 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
   RMQ_SOMETIMES("store: a log file expires", !is_forced);
   RMQ_SOMETIMES("store: a follower drops a file that its master has dropped",
                 reason == Deletion::kGoneAtMaster);
-  // The master has reported what consumer groups have lost with its copy of the file.
-  if (reason != Deletion::kGoneAtMaster) Announce(end, is_forced, fronts);
-  // In one step for everybody: no reader finds a queue that begins before the log.
   RMQ_ASSERT(end <= state_.positions.synced());  // RETAIN-1
   RMQ_ASSERT(end <= state_.positions.readable());
   RMQ_SIM_ASSERT(end <= checkpointer_.promised());
-  state_.log->Expire(end);
-  state_.queues->SetFronts(fronts, end);
+  Expiry expiry = Expire(end, fronts);
+  expiry.forced = is_forced;
+  // The master has reported what consumer groups have lost with its copy of the file.
+  if (reason != Deletion::kGoneAtMaster) expiring_(expiry);
   RMQ_ASSERT(state_.queues->log_begin() == state_.log->min_offset());
   RMQ_SIM_ASSERT(state_.log->min_offset() == end);
   state_.damage.Keep(end, state_.positions.written());
@@ -204,20 +250,32 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
   return true;
 }
 
-// RETAIN-7.
-void Retention::Announce(CommitLogOffset log_begin, bool is_forced,
+// RETAIN-9: in one step, so that no reader finds a queue that begins before the log. Returns the
+// messages that are gone by that (RETAIN-7).
+Expiry Retention::Expire(CommitLogOffset log_begin,
                          const std::vector<ConsumeQueueStore::Front>& fronts) {
-  Expiry expiry{.log_begin = log_begin, .forced = is_forced, .queues = {}};
-  for (const ConsumeQueueStore::Front& front : fronts) {
-    const QueueOffset old_min = state_.floors.MinOf(*front.queue);
-    if (front.queue->removed || front.min <= old_min) continue;
-    RMQ_SIM_ASSERT(front.min <= front.queue->max());
-    expiry.queues.push_back({.topic = front.queue->topic(),
-                             .queue_id = front.queue->queue_id(),
+  std::vector<QueueOffset> old_mins;
+  old_mins.reserve(fronts.size());
+  for (const auto& front : fronts) old_mins.push_back(state_.MinOf(*front.queue));
+  state_.log->Expire(log_begin);
+  state_.queues->SetFronts(fronts, log_begin);
+  state_.extracts.Wake();
+  Expiry expiry{.log_begin = log_begin};
+  for (const auto& [front, old_min] : std::views::zip(fronts, old_mins)) {
+    const ConsumeQueue& queue = *front.queue;
+    if (queue.removed) continue;
+    if (!state_.extracts.keeps_nothing() && state_.floors.Of(queue.topic()).value > 0) {
+      state_.floors.MarkUnsettled(queue.topic());  // Its floor may lie in the new extract.
+    }
+    const QueueOffset new_min = std::min(front.min, state_.MinOf(queue));
+    if (new_min <= old_min) continue;
+    RMQ_SIM_ASSERT(new_min <= queue.max());
+    expiry.queues.push_back({.topic = queue.topic(),
+                             .queue_id = queue.queue_id(),
                              .old_min = old_min,
-                             .new_min = front.min});
+                             .new_min = new_min});
   }
-  expiring_(expiry);
+  return expiry;
 }
 
 // --- what follows the log ---

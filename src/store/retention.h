@@ -1,7 +1,7 @@
 // Retention removes the oldest messages of a store when the policy for space says so. It tells the
 // policy how old the oldest file is, and what pins it.
 //
-//   log file ─► minimum offsets ─► checkpoint ─► queue files, index files
+//   extract ─► log file ─► minimum offsets ─► checkpoint ─► queue files, index files
 //
 // A file of the CommitLog goes as a whole, the oldest first, and never the one that is written to.
 // What points to it follows; the checkpoint says how far, so that a crash in between neither loses
@@ -20,6 +20,7 @@
 
 #include "base/result.h"
 #include "base/unique_function.h"
+#include "store/extractor.h"
 #include "store/message_reader.h"
 #include "store/message_store.h"
 #include "store/store_state.h"
@@ -30,13 +31,14 @@ namespace rmq::store {
 
 class Retention {
  public:
-  // All of them outlive it. `expiring` is told what is about to go. The store is open when it runs.
+  // All of them outlive it. `expiring` is told what goes. The store is open when it runs.
   Retention(StoreState& state, Appender& appender, Checkpointer& checkpointer,
             MessageReader& reader, UniqueFunction<void(const Expiry&)> expiring)
       : state_(state),
         appender_(appender),
         checkpointer_(checkpointer),
         reader_(reader),
+        extractor_(state, appender, reader),
         expiring_(std::move(expiring)) {}
 
   // Until `ctx` is cancelled, or the store fails.
@@ -54,10 +56,11 @@ class Retention {
   Result<SpacePlan> JudgeOldest(Context& ctx);
   Pin FindPin(Context& ctx);
   bool IsTime() const;
+  Result<bool> FreeOldest(Context& ctx, Deletion reason);
+  Result<void> Choose(Context& ctx, Deletion reason);
   Result<bool> RemoveOldest(Context& ctx, Deletion reason);
   Result<bool> IsPromised(Context& ctx, CommitLogOffset end);
-  void Announce(CommitLogOffset log_begin, bool is_forced,
-                const std::vector<ConsumeQueueStore::Front>& fronts);
+  Expiry Expire(CommitLogOffset log_begin, const std::vector<ConsumeQueueStore::Front>& fronts);
 
   void NoteAges(Tick now);
   Result<nanoseconds> AgeOfOldest(Context& ctx);
@@ -66,9 +69,11 @@ class Retention {
   Appender& appender_;
   Checkpointer& checkpointer_;
   MessageReader& reader_;
+  Extractor extractor_;
   UniqueFunction<void(const Expiry&)> expiring_;
   bool by_hand_ = false;  // DeleteExpired was called
   bool looked_ = false;
+  Pin unextracted_;  // The oldest file, if its extract has failed at this look.
 
   Tick opened_at_;
   WallTime opened_wall_;

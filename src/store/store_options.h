@@ -24,14 +24,14 @@ enum class FlushMode : uint8_t {
 };
 
 // What goes when: CleanCommitLogService and CleanConsumeQueueService of Apache's
-// MessageStoreConfig. Percentages are of the fuller of the disks of the CommitLog and of the root.
+// MessageStoreConfig. RETAIN-13 says what the percentages are of.
 struct RetentionOptions {
   milliseconds reserved = hours(72);       // fileReservedTime, in hours
   std::vector<int> hours_of_day = {4};     // deleteWhen, local time
-  int max_used_percent = 75;               // diskMaxUsedSpaceRatio; 10 to 95
-  int forced_percent = 85;                 // diskSpaceCleanForciblyRatio; 30 to 85
-  int refused_percent = 90;                // diskSpaceWarningLevelRatio; 35 to 90
-  bool forced_enabled = true;              // cleanFileForciblyEnable
+  int max_used_percent = 75;               // diskMaxUsedSpaceRatio
+  int forced_percent = 85;                 // diskSpaceCleanForciblyRatio
+  int refused_percent = 90;                // diskSpaceWarningLevelRatio
+  bool forced_enabled = false;             // cleanFileForciblyEnable
   milliseconds interval{0};                // cleanResourceInterval; 0: nothing goes
   int files_at_a_time = 10;                // deleteFileBatchMax
   milliseconds pause_between_logs{100};    // deleteCommitLogFilesInterval

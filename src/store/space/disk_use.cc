@@ -21,6 +21,8 @@ constexpr seconds kNewsCounts{10};
 constexpr minutes kGrowthWindow{10};
 // A disk that could not be measured counts as an empty one of this size.
 constexpr int64_t kLargestDisk = int64_t{1} << 60;
+// RETAIN-13: while a disk has so much room, the files of other programs do not count.
+constexpr uint64_t kAmpleRoom = uint64_t{20} << 30U;
 
 int64_t TotalOf(const runtime::DiskSpace& space) {
   return static_cast<int64_t>(std::min<uint64_t>(space.total_bytes, kLargestDisk));
@@ -33,8 +35,10 @@ int64_t UsedOf(const runtime::DiskSpace& space) {
 
 }  // namespace
 
-void DiskUse::Watch(CommitLog& log, const LogPositions& positions, std::string root_path) {
+void DiskUse::Watch(CommitLog& log, const LogPositions& positions, const int64_t& extract_bytes,
+                    std::string root_path) {
   log_ = &log;
+  extract_bytes_ = &extract_bytes;
   positions_ = &positions;
   root_path_ = std::move(root_path);
   sampled_at_ = runtime_.clock().Now();
@@ -44,15 +48,22 @@ void DiskUse::Watch(CommitLog& log, const LogPositions& positions, std::string r
 Result<void> DiskUse::Measure(Context& ctx) {
   // A file that is being made would count twice: as used, and as the next one.
   RMQ_TRY(const auto no_new_file, log_->LockFiles(ctx));
-  const int64_t log_bytes = log_->bytes_on_disk();
+  if (is_paused_) return {};
+  const int64_t extract_bytes = *extract_bytes_;
+  const int64_t own_bytes = log_->bytes_on_disk() + extract_bytes;
   RMQ_TRY(const runtime::DiskSpace of_log, runtime_.files().Space(ctx, log_->path()));
   RMQ_TRY(const runtime::DiskSpace of_root, runtime_.files().Space(ctx, root_path_));
   // The deletion of a log file frees the root's disk, too, if that is the same one.
   const bool is_same_disk = of_root.total_bytes == of_log.total_bytes &&
                             UsedOf(of_root) <= UsedOf(of_log) + (log_->file_size() / 8);
-  measured_ = {.total_bytes = TotalOf(of_log),
-               .other_bytes = UsedOf(of_log) - log_bytes,
-               .root_percent = is_same_disk ? 0 : UsedPercent(UsedOf(of_root), TotalOf(of_root))};
+  const int64_t other_bytes = UsedOf(of_log) - own_bytes;
+  const int64_t ignored =
+      of_log.available_bytes >= kAmpleRoom ? std::max<int64_t>(other_bytes, 0) : 0;
+  const bool root_counts = !is_same_disk && of_root.available_bytes < kAmpleRoom;
+  measured_ = {.total_bytes = TotalOf(of_log) - ignored,
+               .other_bytes = other_bytes - ignored,
+               .extract_bytes = extract_bytes,
+               .root_percent = root_counts ? UsedPercent(UsedOf(of_root), TotalOf(of_root)) : 0};
   SampleGrowth(ctx.Now());
   return {};
 }
@@ -88,12 +99,14 @@ Result<void> DiskUse::CheckSize() const {
 
 DiskFigures DiskUse::Figures() const {
   const Measured measured = measured_.value_or(Measured{.total_bytes = kLargestDisk});
-  return {.total_bytes = measured.total_bytes,
-          .used_bytes = std::clamp<int64_t>(measured.other_bytes + log_->bytes_on_disk(), 0,
-                                            measured.total_bytes),
-          .root_percent = measured.root_percent,
-          .met_no_space = met_no_space_,
-          .is_failing = failing_until_ != Tick{} && runtime_.clock().Now() < failing_until_};
+  const int64_t own_bytes = log_->bytes_on_disk() + measured.extract_bytes;
+  return {
+      .total_bytes = measured.total_bytes,
+      .used_bytes = std::clamp<int64_t>(measured.other_bytes + own_bytes, 0, measured.total_bytes),
+      .own_bytes = own_bytes,
+      .root_percent = measured.root_percent,
+      .met_no_space = met_no_space_,
+      .is_failing = failing_until_ != Tick{} && runtime_.clock().Now() < failing_until_};
 }
 
 SpaceState DiskUse::State() const {
@@ -115,7 +128,8 @@ SpaceState DiskUse::State() const {
       .oldest = {.is_complete = oldest_end <= positions_->readable() && log_->HasFile(oldest_end),
                  .is_expired = is_judged && is_expired_,
                  .is_pinned = is_judged && pin_.from < oldest_end,
-                 .is_gone_at_master = knows_master && oldest_end <= masters_log_.begin},
+                 .is_gone_at_master = knows_master && oldest_end <= masters_log_.begin,
+                 .lacks_extract = is_judged && pin_.holder == Pin::Holder::kKept},
       .group = {.is_master = is_master_,
                 .elects = elects_,
                 .majority_headroom = is_recent(majority_known_until_)

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -35,8 +36,9 @@ class DiskUse {
   DiskUse(runtime::Runtime& runtime, const RetentionOptions& options)
       : runtime_(runtime), options_(options) {}
 
-  // Must be called before any other function. `log` and `positions` outlive it.
-  void Watch(CommitLog& log, const LogPositions& positions, std::string root_path);
+  // Must be called before any other function. The references outlive it.
+  void Watch(CommitLog& log, const LogPositions& positions, const int64_t& extract_bytes,
+             std::string root_path);
 
   // After a failure the last figures stay.
   Result<void> Measure(Context& ctx);
@@ -44,8 +46,16 @@ class DiskUse {
   [[nodiscard]] Result<void> CheckSize() const;
 
   [[nodiscard]] SpacePlan Plan() const { return PlanSpace(State()); }
+  [[nodiscard]] DiskFigures Figures() const;
 
   // --- from retention ---
+  // KEPT-22: while the result lives, Measure keeps the last figures. An extract is then on the disk
+  // beside the file that it replaces, and no send is to be refused for that.
+  [[nodiscard]] auto PauseMeasuring() {
+    is_paused_ = true;
+    const auto resume = [](DiskUse* disk) { disk->is_paused_ = false; };
+    return std::unique_ptr<DiskUse, decltype(resume)>(this, resume);
+  }
   // Holds for the file that is the oldest now.
   void NoteOldest(bool is_expired, Pin pin);
   void NoteTimeToDelete(bool is_time) { is_time_to_delete_ = is_time; }
@@ -83,7 +93,8 @@ class DiskUse {
  private:
   struct Measured {
     int64_t total_bytes = 0;
-    int64_t other_bytes = 0;  // used, but not by the log's files
+    int64_t other_bytes = 0;  // used, but not by log files or extracts
+    int64_t extract_bytes = 0;
     int root_percent = 0;
   };
   struct MastersLog {
@@ -94,7 +105,6 @@ class DiskUse {
   };
 
   [[nodiscard]] SpaceState State() const;
-  [[nodiscard]] DiskFigures Figures() const;
   [[nodiscard]] std::string Explain(const SpaceState& state, const SpacePlan& plan) const;
   void SampleGrowth(Tick now);
 
@@ -102,8 +112,10 @@ class DiskUse {
   const RetentionOptions& options_;
   CommitLog* log_ = nullptr;
   const LogPositions* positions_ = nullptr;
+  const int64_t* extract_bytes_ = nullptr;
   std::string root_path_;
   std::optional<Measured> measured_;
+  bool is_paused_ = false;
 
   std::optional<CommitLogOffset> judged_file_;  // The begin of the file that the next two are of.
   bool is_expired_ = false;

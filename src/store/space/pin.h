@@ -18,6 +18,7 @@ struct Pin {
     kMaster,   // This follower lets a file expire only after its master has (HA-7).
     kTables,
     kRecovery,
+    kKept,   // The extract of its kept messages has failed, for the reason in `name`.
     kStart,  // The broker does not know yet what it needs.
   };
 

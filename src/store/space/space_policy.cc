@@ -23,6 +23,28 @@ int64_t ClaimedBytes(const SpaceState& state) {
   return state.disk.used_bytes + (is_next_due ? log.file_size : 0);
 }
 
+// SPACE-2. The deletion of a log file hardly helps the disk of the root, if that is another one.
+bool WantsEarlyDeletion(const SpaceState& state) {
+  const SpaceLimits& limits = state.limits;
+  const int64_t claimed = ClaimedBytes(state);
+  const bool is_above = claimed > BytesAt(limits.delete_early, state.disk.total_bytes);
+  if (limits.deletes_early) return is_above;
+  if (limits.delete_early >= limits.refuse) return false;
+  // On a disk of a few files, the limits leave no room for the extract of a whole one.
+  const int64_t largest_extract = state.log.file_size + (state.log.file_size / 4);
+  return is_above || claimed + largest_extract > state.disk.total_bytes ||
+         state.group.followers_are_full;
+}
+
+// KEPT-5. The log needs two files, and a third is free while it is extracted.
+int64_t RoomToKeep(const SpaceState& state) {
+  if (state.limits.deletes_early) return kUnlimitedRoom;
+  const DiskFigures& disk = state.disk;
+  const int percent = std::min(state.limits.delete_early, state.limits.refuse);
+  const int64_t room = BytesAt(percent, disk.total_bytes) - (disk.used_bytes - disk.own_bytes);
+  return std::max(room - (3 * state.log.file_size), state.log.file_size);
+}
+
 bool IsAbove(int percent, int64_t bytes, const DiskFigures& disk) {
   return bytes > BytesAt(percent, disk.total_bytes) || disk.root_percent > percent;
 }
@@ -83,12 +105,13 @@ Deletion PlanDeletion(const SpaceState& state, const SpacePlan& plan, bool other
   const OldestFile& oldest = state.oldest;
   if (!oldest.is_complete) return Deletion::kStillWritten;
   if (oldest.is_expired && !oldest.is_pinned && plan.wants_expired) return Deletion::kExpired;
-  if (oldest.is_gone_at_master && !state.group.is_master && plan.is_short) {
+  if (oldest.is_gone_at_master && !state.group.is_master && plan.is_short &&
+      !oldest.lacks_extract) {
     return Deletion::kGoneAtMaster;
   }
-  if (state.limits.deletes_early && !others_have_room &&
-      IsAbove(state.limits.delete_early, ClaimedBytes(state), state.disk)) {
-    return Deletion::kEarly;
+  if (!others_have_room && WantsEarlyDeletion(state)) {
+    if (state.limits.deletes_early) return Deletion::kEarly;
+    if (!oldest.is_pinned) return Deletion::kConsumed;
   }
   if (oldest.is_pinned) return Deletion::kPinned;
   return oldest.is_expired ? Deletion::kNotTimeYet : Deletion::kNotExpired;
@@ -127,9 +150,9 @@ void PlanForGroup(const SpaceState& state, SpacePlan& plan) {
 }  // namespace
 
 SpaceLimits SpaceLimits::Of(const RetentionOptions& options) {
-  return {.delete_expired = std::clamp(options.max_used_percent, 10, 95),
-          .delete_early = std::clamp(options.forced_percent, 30, 85),
-          .refuse = std::clamp(options.refused_percent, 35, 90),
+  return {.delete_expired = options.max_used_percent,
+          .delete_early = options.forced_percent,
+          .refuse = options.refused_percent,
           .deletes_early = options.forced_enabled};
 }
 
@@ -141,8 +164,10 @@ SpacePlan PlanSpace(const SpaceState& state) {
   const int64_t claimed = ClaimedBytes(state);
   plan.is_short = IsAbove(ShortPercent(state.limits), claimed, state.disk);
   plan.wants_expired = state.is_time_to_delete || state.disk.met_no_space || plan.is_short ||
+                       WantsEarlyDeletion(state) ||
                        IsAbove(state.limits.delete_expired, claimed, state.disk);
   plan.headroom = HeadroomOf(state);
+  plan.room_to_keep = RoomToKeep(state);
   PlanRoom(state, plan);
 
   plan.deletion = PlanDeletion(state, plan, /*others_have_room=*/false);

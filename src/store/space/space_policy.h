@@ -25,7 +25,7 @@ inline constexpr int32_t kHeadroomMargin = 5;
 
 inline constexpr int64_t kUnlimitedRoom = INT64_MAX;
 
-// Percentages of the disk, within the ranges that Apache's broker allows.
+// Percentages of the disk.
 struct SpaceLimits {
   static SpaceLimits Of(const RetentionOptions& options);
 
@@ -38,6 +38,7 @@ struct SpaceLimits {
 struct DiskFigures {
   int64_t total_bytes = 0;  // of the log's disk
   int64_t used_bytes = 0;
+  int64_t own_bytes = 0;      // the part of those that log files and extracts take
   int root_percent = 0;       // The use of the disk of queues and index, if that is another one.
   bool met_no_space = false;  // A write has failed with ENOSPC, whatever the figures say.
   bool is_failing = false;    // An append has failed a moment ago.
@@ -54,6 +55,7 @@ struct OldestFile {
   bool is_expired = false;
   bool is_pinned = false;  // It has a record that is still needed, such as a waiting timer.
   bool is_gone_at_master = false;
+  bool lacks_extract = false;  // Its extract has just failed. Then it is pinned, too.
 };
 
 // What this member knows of its replica group. A single broker is a master that knows nothing.
@@ -81,6 +83,7 @@ struct SpaceState {
 enum class Deletion : uint8_t {
   kExpired,
   kGoneAtMaster,
+  kConsumed,  // Its other messages go into an extract.
   kEarly,
   // The file stays for one of these reasons.
   kStillWritten,
@@ -109,6 +112,9 @@ struct SpacePlan {
   // The deletion that is planned will end the refusal, so sends should wait for it.
   bool awaits_deletion = false;
   bool may_make_next_file = false;  // ahead of its time
+
+  // KEPT-5: the most bytes that can be kept while the log still has room to go on.
+  int64_t room_to_keep = kUnlimitedRoom;
 
   int32_t headroom = 0;
   bool is_short = false;  // The disk is above the limit at which it deletes early or refuses.

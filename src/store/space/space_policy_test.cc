@@ -196,7 +196,7 @@ RC_GTEST_PROP(SpacePolicy, NothingIsDeletedEarlyWhileOtherMembersHaveRoom, ()) {
   RC_ASSERT(PlanSpace(state).deletion != Deletion::kEarly);
 }
 
-RC_GTEST_PROP(SpacePolicy, WithoutEarlyDeletionAMasterKeepsWhatIsYoungOrPinned, ()) {
+RC_GTEST_PROP(SpacePolicy, WithoutForceAMasterKeepsWhatIsPinnedAndExtractsWhatIsYoung, ()) {
   SpaceState state = AnyState();
   state.limits.deletes_early = false;
   state.group.is_master = true;
@@ -204,7 +204,19 @@ RC_GTEST_PROP(SpacePolicy, WithoutEarlyDeletionAMasterKeepsWhatIsYoungOrPinned, 
   if (reason == 0) state.oldest.is_complete = false;
   if (reason == 1) state.oldest.is_expired = false;
   if (reason == 2) state.oldest.is_pinned = true;
-  RC_ASSERT(!PlanSpace(state).deletes());
+  const SpacePlan plan = PlanSpace(state);
+  RC_ASSERT(!plan.deletes() || (reason == 1 && plan.deletion == Deletion::kConsumed));
+}
+
+// SPACE-2.
+RC_GTEST_PROP(SpacePolicy, AFullDiskOfTheRootDeletesNothingYoungFromTheLog, ()) {
+  SpaceState state = AnyState();
+  state.oldest.is_expired = state.oldest.is_gone_at_master = false;
+  state.group = {};
+  state.disk.root_percent = 0;
+  const Deletion alone = PlanSpace(state).deletion;
+  state.disk.root_percent = 100;
+  RC_ASSERT(PlanSpace(state).deletion == alone);
 }
 
 RC_GTEST_PROP(SpacePolicy, AFollowerThatIsShortDropsWhatItsMasterHasDropped, ()) {

@@ -29,6 +29,8 @@ std::string HolderOf(const Pin& pin) {
       return "changes of topics, consumer groups or offsets that are not yet saved in config/";
     case Pin::Holder::kRecovery:
       return "a running recovery of messages";
+    case Pin::Holder::kKept:
+      return "messages that must be kept, and that can't be moved into an extract yet" + name;
     case Pin::Holder::kStart:
       return "the broker's start, until it knows which messages wait";
   }
@@ -49,6 +51,8 @@ std::string_view HowToRelease(Pin::Holder holder) {
       return ", or lower fileReservedTime at the master";
     case Pin::Holder::kRecovery:
       return ", or let the recovery finish (mqadmin listRecoverable)";
+    case Pin::Holder::kKept:
+      return ", or let the consumer groups catch up (mqadmin diskUsage names them)";
     case Pin::Holder::kTables:
     case Pin::Holder::kStart:
       break;
@@ -94,7 +98,11 @@ std::string AdviseOnSpace(const SpaceState& state, const SpacePlan& plan, const 
     return "Add space at the replicas; mqadmin haStatus names them.";
   }
   std::string advice = "Add space to the disk";
-  if (plan.deletion == Deletion::kStillWritten) return advice + ", or remove other files from it.";
+  if (plan.deletion == Deletion::kStillWritten) {
+    const bool keeps_much = state.disk.own_bytes > 3 * state.log.file_size;
+    return advice + (keeps_much ? ", or release kept messages (mqadmin diskUsage lists them)."
+                                : ", or remove other files from it.");
+  }
   advice +=
       plan.deletion == Deletion::kPinned ? HowToRelease(pin.holder) : ", or lower fileReservedTime";
   if (state.limits.deletes_early) return advice + ".";
