@@ -10,6 +10,7 @@ rmq_library(NAME ha
     elected_mode.cc
     election_state.cc
     epochs.cc
+    extract_copier.cc
     home_keeper.cc
     in_sync_keeper.cc
     java_wire.cc

@@ -45,12 +45,13 @@ enum class RequestType : uint8_t {
   kLead,
   kChallenge,
   kProof,
-  kSaved
+  kSaved,
+  kExtract
 };
 constexpr auto JsonNames(RequestType) {
   return std::to_array<std::string_view>({"DESCRIBE", "CHECKSUM", "FETCH", "CHECK", "SNAPSHOT",
                                           "OFFSETS", "QUEUE_ENDS", "VOTE", "LEAD", "CHALLENGE",
-                                          "PROOF", "SAVED"});
+                                          "PROOF", "SAVED", "EXTRACT"});
 }
 
 // Who sends a request or a reply.
@@ -93,7 +94,7 @@ struct Request {
   std::optional<Sender> sender;  // in all requests but kFetch, which follows a kDescribe
   int64_t term = 0;
   bool from_replica = false;  // The sender is a replica, and the recipient is its master.
-  // kChecksum, kFetch
+  // kChecksum, kFetch. kExtract asks for the extract of the log file at `until`, from `from` on.
   int64_t epoch_id = 0;  // the last epoch in the reply to kDescribe
   int64_t from = 0;
   int64_t until = 0;  // also kSnapshot: the sender knows that its log is committed up to here
@@ -178,7 +179,7 @@ struct Reply {
   int64_t file_size = 0;  // kDescribe
   std::map<std::string, int64_t> deletions;  // kDescribe: ReplicatedLog::LastDeletions
   bool has_messages = false;                 // kDescribe: ReplicatedLog::has_messages
-  std::optional<Sender> sender;              // kDescribe, kVote, kSaved
+  std::optional<Sender> sender;              // kDescribe, kVote, kSaved, kExtract
   bool loss_is_recent = false;               // kDescribe: Host::LossIsRecent
   std::optional<Roster> roster;              // kFetch: the first one, and whenever it has changed
   int64_t committed = 0;                     // kFetch, kDescribe
@@ -195,6 +196,9 @@ struct Reply {
   std::optional<std::string> proof;  // kProof: only if the client's proof was right
   std::optional<int32_t> headroom;   // kFetch: that of a majority (DLEDGER-18)
   std::optional<bool> disk_full;  // kFetch: the sender refuses sends for lack of space (SPACE-5).
+  // kExtract: `body` is a part of that version, whose size is log.end. Empty: there is no good
+  // copy.
+  std::optional<int64_t> extract_version;
   Bytes body;
 
   template <typename V>
@@ -205,6 +209,7 @@ struct Reply {
     v.Field("deleted", deleted);
     v.Field("deletions", deletions);
     v.Field("diskFull", disk_full);
+    v.Field("extractVersion", extract_version);
     v.Field("fileSize", file_size);
     v.Field("granted", granted);
     v.Field("hasMessages", has_messages);

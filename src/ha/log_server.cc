@@ -8,6 +8,7 @@
 #include "base/buggify.h"
 #include "base/marks.h"
 #include "base/sim_assert.h"
+#include "ha/extract_copier.h"
 #include "ha/java_wire.h"
 #include "ha/safety_net.h"
 #include "runtime/acceptor.h"
@@ -272,6 +273,8 @@ Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Reque
     RMQ_TRY(reply.body, TakeSnapshot(ctx, request));
   } else if (request.type == RequestType::kSaved) {
     return AnswerSaved(ctx, node_, request, reply);
+  } else if (request.type == RequestType::kExtract) {
+    return AnswerExtract(ctx, node_, request, reply);
   } else if (request.type == RequestType::kOffsets) {
     reply.body = node_.host.UnloggedOffsets();
   } else if (request.type == RequestType::kQueueEnds) {

@@ -280,6 +280,8 @@ bool Node::IsNewWarning(const std::string& text) {
 store::Pin Node::OldestNeeded() const {
   using enum store::Pin::Holder;
   store::Pin oldest = leads ? store::Pin{} : store::Pin{.from = source_begin, .holder = kMaster};
+  // SPACE-2: a replica that lags must not fill this disk. It can copy the log anew.
+  if (log.disk().Plan().is_short) return oldest;
   for (const auto& [name, replica] : replicas.all()) {
     if (IsFar(*this, replica.member)) continue;  // SITE-3
     oldest =

@@ -10,6 +10,7 @@
 #include "ha/leadership.h"
 #include "ha/log_copier.h"
 #include "runtime/gate.h"
+#include "store/kept/extracts.h"
 
 namespace rmq::ha {
 namespace {
@@ -155,7 +156,8 @@ Result<void> RoleLoop::Copy(Context& ctx, LogCopier& copier, const std::string& 
     if (!copier.caught_up()) continue;
     const int64_t epoch = copier.described().log.epochs.back().id;
     if (std::exchange(reported_epoch, epoch) != epoch) node_.host.MembersChanged();
-    if (!node_.integrity.is_suspect()) continue;
+    // KEPT-30: a member that has lost its disk is not intact before it has the extracts.
+    if (!node_.integrity.is_suspect() || node_.store.extracts().awaits_copy()) continue;
     RMQ_TRY(node_.store.Sync(ctx));
     // DLEDGER-3: a member counts as intact only with all of the leader's log on its disk.
     RMQ_ASSERT(node_.store.Stats().flushed_offset.value >= copier.described().log.end);

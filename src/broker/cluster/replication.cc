@@ -12,6 +12,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/tables/saved_changes.h"
 #include "ha/apache_member.h"
+#include "ha/extract_copier.h"
 #include "ha/log_repair.h"
 #include "ha/operator_mode.h"
 #include "ha/role_loop.h"
@@ -192,6 +193,8 @@ Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary) {
   });
   ctx.executor().Spawn(upkeep_, "mend log",
                        [this](Context& own) { ha::RepairFromReplicas(own, node_, *mode_); });
+  ctx.executor().Spawn(upkeep_, "copy extracts",
+                       [this](Context& own) { ha::CopyWantedExtracts(own, node_, *mode_); });
   ctx.executor().Spawn(upkeep_, "watch replicas", [this](Context& own) { watch_->Run(own); });
   ctx.executor().Spawn(upkeep_, "keep commit mark",
                        [this](Context& own) { ha::KeepCommitMark(own, node_); });

@@ -132,7 +132,7 @@ class Replication final : private ha::Host {
   }
   void TopicDeleted(const std::string& topic) override { rewinder_.ForgetReaders(topic); }
   bool AcceptsLoss() const override { return config_.accept_data_loss; }
-  nanoseconds ReservedTime() const override { return hours(config_.reserved_hours()); }
+  nanoseconds ReservedTime() const override { return hours(config_.file_reserved_time_hours); }
   ha::SavedState StateOfSaved(const std::string& id) const override;
   std::vector<std::string> DescribeChanges(std::string_view record_body) const override;
 
