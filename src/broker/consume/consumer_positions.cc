@@ -182,7 +182,7 @@ std::optional<ConsumerPositions::Move> ConsumerPositions::FixStart(const QueueRe
   const bool is_at_young_start =
       from.value == 0 && StartAtLast(self_.config, MinOf(reader), subscribed) == from;
   if (from.value < 0 || (!cursor.notes().is_told && !is_at_young_start)) return std::nullopt;
-  cursors_.Commit(reader.group, reader.topic, reader.queue_id, start);
+  cursors_.Commit(reader.group, reader.topic, reader.queue_id, start, Cursor::State::kStarted);
   RMQ_SOMETIMES("broker: a new consumer goes back to its subscription", start < from);
   if (start < from) return Move{start, "SUBSCRIBED_EARLIER"};
   return std::nullopt;

@@ -63,6 +63,7 @@ void Cursor::MoveTo(int64_t offset, State state) {
 
 void Cursor::BeginLeases(const QueueChange& state, LatestLease& latest) {
   if (state_ == State::kProvisional) Commit(state.next.value_or(0));
+  if (state_ == State::kStarted) state_ = State::kCommitted;
   MakePending().leases = std::make_unique<PopQueue>(state.begun, 0);
   ApplyToLeases(state, latest);
   Settle();

@@ -92,6 +92,7 @@ class Cursor {
   enum class State : uint8_t {
     kNone,         // Only what is pending says where the cursor is.
     kProvisional,  // The queue ended here when the consumer group subscribed (CURSOR-3).
+    kStarted,      // A first pull has fixed it, and no member has committed yet (CURSOR-4).
     kCommitted,
     kReset,  // An operator has set it, and no member has followed yet (BROKER-ADMIN-15).
   };
@@ -117,6 +118,8 @@ class Cursor {
   // A cursor that is empty stands for none.
   [[nodiscard]] bool empty() const { return state_ == State::kNone && pending_ == nullptr; }
   [[nodiscard]] State state() const { return state_; }
+  // KEPT-1: a consumer that keeps its own offsets only ever starts.
+  [[nodiscard]] bool has_consumed() const { return state_ >= State::kCommitted || has_pending(); }
   // All messages before it are done. Only Commit, MoveTo and ClampTo take it back.
   [[nodiscard]] int64_t offset() const;
   [[nodiscard]] bool has_pending() const { return pending_ != nullptr; }

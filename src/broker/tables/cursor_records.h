@@ -30,10 +30,11 @@ inline std::string_view GroupOfKey(std::string_view key) {
   return key.substr(key.find('@') + 1);
 }
 
-// All but `commit` and `begin` are an operator's, and end what is pending in their queues.
+// All but the first three are an operator's, and end what is pending in their queues.
 struct OffsetsChange {
   OffsetTable commit;
-  std::optional<OffsetTable> begin;  // provisional offsets, for queues without a cursor
+  std::optional<OffsetTable> started;  // those of `commit` that only a first pull has set
+  std::optional<OffsetTable> begin;    // provisional offsets, for queues without a cursor
   // The members of the group go on with their own offsets until FollowReset has told them.
   std::optional<OffsetTable> reset;
   std::optional<OffsetTable> replace;  // all queues of each key
@@ -53,6 +54,7 @@ struct OffsetsChange {
     v.Field("replace", replace);
     v.Field("reset", reset);
     v.Field("set", set);
+    v.Field("started", started);
   }
 };
 
@@ -79,6 +81,7 @@ struct OffsetsState {
   // Resets and unlogged commits are in the table too. Provisional offsets are not (CURSOR-3).
   std::optional<std::vector<OffsetEntry>> pending_resets;
   std::optional<std::vector<OffsetEntry>> provisional;
+  std::optional<std::vector<OffsetEntry>> started;
   std::optional<std::vector<OffsetEntry>> unlogged;
 
   template <typename V>
@@ -88,6 +91,7 @@ struct OffsetsState {
     v.Field("offsetTable", offset_table);
     v.Field("pendingResets", pending_resets);
     v.Field("provisional", provisional);
+    v.Field("started", started);
     v.Field("unlogged", unlogged);
   }
 };

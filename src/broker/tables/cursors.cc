@@ -295,7 +295,7 @@ bool Cursors::NeedsBacklog(std::string_view key, int32_t queue_id) const {
 }
 
 void Cursors::Commit(std::string_view group, std::string_view topic, int32_t queue_id,
-                     QueueOffset offset) {
+                     QueueOffset offset, CursorState state) {
   std::string key = OffsetKey(topic, group);
   const Cursor* cursor = Find(key, queue_id);
   const PopQueue* leases = cursor == nullptr ? nullptr : cursor->leases();
@@ -313,7 +313,7 @@ void Cursors::Commit(std::string_view group, std::string_view topic, int32_t que
     return Submit(std::move(change));
   }
   if (is_master_) KeepLogged(key, queue_id);
-  EditLive(key, queue_id, [&](Cursor& own) { own.Commit(offset.value); });
+  EditLive(key, queue_id, [&](Cursor& own) { own.Commit(offset.value, state); });
   if (unlogged_.empty()) unlogged_added_.NotifyAll();
   unlogged_.emplace(std::move(key), queue_id);
 }
@@ -374,13 +374,19 @@ std::vector<OffsetsChange> Cursors::TakeUnlogged(size_t max_size) {
   std::vector<OffsetsChange> changes;
   size_t size = 0;
   for (const auto& [key, queue_id] : unlogged_) {
-    if (changes.empty() || size + key.size() + kOffsetSize > max_size) {
+    const Cursor& cursor = *Find(key, queue_id);
+    const bool is_started = cursor.state() == CursorState::kStarted;
+    const size_t started_size = is_started ? key.size() + kOffsetSize : 0;
+    if (changes.empty() || size + key.size() + kOffsetSize + started_size > max_size) {
       changes.emplace_back();
       size = 0;
     }
     QueueOffsets& queues = changes.back().commit[key];
-    size += kOffsetSize + (queues.empty() ? key.size() : 0);
-    queues[queue_id] = Find(key, queue_id)->offset();
+    size += kOffsetSize + (queues.empty() ? key.size() : 0) + started_size;
+    queues[queue_id] = cursor.offset();
+    if (!is_started) continue;
+    std::optional<OffsetTable>& started = changes.back().started;
+    (started.has_value() ? *started : started.emplace())[key][queue_id] = cursor.offset();
   }
   in_flight_.merge(std::exchange(unlogged_, {}));
   return changes;
@@ -390,7 +396,8 @@ void Cursors::MarkUnlogged(const OffsetTable& commits) {
   ForEachOffset(commits, [&](const std::string& key, int32_t queue_id, int64_t /*offset*/) {
     in_flight_.erase({key, queue_id});
     const Cursor* cursor = Find(key, queue_id);
-    if (cursor == nullptr || cursor->state() != CursorState::kCommitted) return;
+    const CursorState state = cursor == nullptr ? CursorState::kNone : cursor->state();
+    if (state != CursorState::kCommitted && state != CursorState::kStarted) return;
     if (NeedsBacklog(key, queue_id)) {
       return Submit({.key = key, .queue_id = queue_id, .commit = cursor->offset()});
     }
@@ -425,8 +432,11 @@ Result<void> Cursors::RaiseToUnlogged(std::string_view json) {
 
 void Cursors::ApplyChange(OffsetsChange change, const RecordInfo& record) {
   MarkChanged();
+  const OffsetTable started = std::move(change.started).value_or(OffsetTable());
   ForEachOffset(change.commit, [&](const std::string& key, int32_t queue_id, int64_t offset) {
-    ApplyCommit(key, queue_id, offset, record.own);
+    const bool is_started = started.contains(key) && started.at(key).contains(queue_id);
+    ApplyCommit(key, queue_id, offset, is_started ? CursorState::kStarted : CursorState::kCommitted,
+                record.own);
   });
   ForEachOffset(change.begin.value_or(OffsetTable()),
                 [&](const std::string& key, int32_t queue_id, int64_t offset) {
@@ -460,15 +470,16 @@ void Cursors::ApplyChange(OffsetsChange change, const RecordInfo& record) {
 }
 
 // The master has had its own commits before their record, and may have newer ones.
-void Cursors::ApplyCommit(const std::string& key, int32_t queue_id, int64_t offset, bool own) {
+void Cursors::ApplyCommit(const std::string& key, int32_t queue_id, int64_t offset,
+                          CursorState state, bool own) {
   if (!own) {
     unlogged_.erase({key, queue_id});
-    return EditLiveAndLogged(key, queue_id, [&](Cursor& cursor) { cursor.Commit(offset); });
+    return EditLiveAndLogged(key, queue_id, [&](Cursor& cursor) { cursor.Commit(offset, state); });
   }
   in_flight_.erase({key, queue_id});
   const auto logged = logged_.find(QueueView(key, queue_id));
   if (logged == logged_.end()) return;
-  logged->second.cursor.Commit(offset);
+  logged->second.cursor.Commit(offset, state);
   ForgetLoggedIfCurrent(key, queue_id);
 }
 

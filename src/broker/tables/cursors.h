@@ -119,7 +119,8 @@ class Cursors final : public Table<OffsetsChange, OffsetsState> {
 
   // --- commits ---
   // As Cursor::Commit. It ends a reset, and leases that it passes wholly.
-  void Commit(std::string_view group, std::string_view topic, int32_t queue_id, QueueOffset offset);
+  void Commit(std::string_view group, std::string_view topic, int32_t queue_id, QueueOffset offset,
+              Cursor::State state = Cursor::State::kCommitted);
   // As Cursor::MoveTo, for an operator's commit.
   void MoveTo(std::string_view group, std::string_view topic, int32_t queue_id, QueueOffset offset);
   // The next message of the queue has offset 0 again: no consumer group may skip it.
@@ -242,7 +243,8 @@ class Cursors final : public Table<OffsetsChange, OffsetsState> {
   Logged& KeepLogged(std::string_view key, int32_t queue_id);
   void ForgetLoggedIfCurrent(std::string_view key, int32_t queue_id);
   [[nodiscard]] bool NeedsBacklog(std::string_view key, int32_t queue_id) const;
-  void ApplyCommit(const std::string& key, int32_t queue_id, int64_t offset, bool own);
+  void ApplyCommit(const std::string& key, int32_t queue_id, int64_t offset, Cursor::State state,
+                   bool own);
   void ApplyMove(const QueueKey& queue, std::optional<int64_t> offset, Cursor::State state);
   void ApplyRemoval(const CursorScope& scope);
   void BeginLeases(const QueueChange& state);

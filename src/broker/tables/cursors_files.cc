@@ -54,6 +54,7 @@ Result<OffsetsState> Cursors::CopyState(Context& ctx) const {
       }
       offsets.emplace_hint(offsets.end(), id, cursor.offset());
       if (cursor.state() == Cursor::State::kReset) list_in(state.pending_resets);
+      if (cursor.state() == Cursor::State::kStarted) list_in(state.started);
       const QueueView queue(key, id);
       if (&cursor == &live && (unlogged_.contains(queue) || in_flight_.contains(queue))) {
         list_in(state.unlogged);
@@ -90,6 +91,12 @@ void Cursors::ReplaceState(OffsetsState state) {
       cursor.Commit(entry.offset, Cursor::State::kReset);
       cursor.notes().reset_until = clock_.Now() + kResetTimeout;
     });
+  }
+  for (const OffsetEntry& entry : state.started.value_or(std::vector<OffsetEntry>())) {
+    const Cursor* found = Find(entry.key, entry.queue_id);
+    if (found == nullptr || found->offset() != entry.offset) continue;
+    EditLive(entry.key, entry.queue_id,
+             [&](Cursor& cursor) { cursor.Commit(entry.offset, Cursor::State::kStarted); });
   }
   for (const OffsetEntry& entry : state.provisional.value_or(std::vector<OffsetEntry>())) {
     if (!entry.key.contains('@')) continue;
