@@ -32,8 +32,8 @@ rmq_library(NAME broker
     consume/cursor_starts.cc consume/first_pulls.cc consume/light_backlogs.cc consume/mixed_pulls.cc
     consume/offset_processor.cc consume/operator_commits.cc consume/pull_backlog.cc
     consume/pull_hold.cc consume/pull_processor.cc consume/selectors.cc consume/unread_alarm.cc
-    expiry/expiring_leases.cc expiry/filter_watch.cc expiry/lite_expiry.cc expiry/message_ages.cc
-    expiry/topic_retention.cc
+    expiry/expiring_leases.cc expiry/filter_watch.cc expiry/kept_messages.cc expiry/lite_expiry.cc
+    expiry/message_ages.cc expiry/topic_readers.cc expiry/topic_retention.cc
     lite/exclusive_claims.cc lite/subscription_processor.cc
     members/differences.cc members/handover.cc members/member_choice.cc members/member_rules.cc
     members/shared_queues.cc
@@ -80,4 +80,6 @@ rmq_test(NAME broker_test SHARDS 4
     admin/admin_test.cc admin/config_admin_test.cc admin/store_admin_test.cc
     recovery/recovery_test.cc
   DEPS rmq::broker_for_test)
+rmq_test(NAME kept_messages_test SRCS expiry/kept_messages_test.cc
+  DEPS rmq::broker_for_test rapidcheck rapidcheck_gtest)
 rmq_test(NAME cursor_test SRCS tables/cursor_test.cc DEPS rmq::broker rapidcheck rapidcheck_gtest)

@@ -11,6 +11,7 @@
 #include "broker/config/old_sizes.h"
 #include "broker/config/store_keys.h"
 #include "broker/consume/unread_alarm.h"
+#include "broker/expiry/kept_messages.h"
 #include "broker/frontend.h"
 #include "broker/monitor.h"
 #include "broker/role_session.h"
@@ -201,6 +202,7 @@ class Broker {
         host_name_(IpAddress::Parse(core.config.broker_ip).has_value() ? ""
                                                                        : core.config.broker_ip),
         unread_alarm_(core.stats.dropped, core.metadata),
+        kept_(core.runtime, core.metadata, unread_alarm_),
         frontend_(core, Host()),
         stop_delay_(core, frontend_, options.launch.second_stop),
         link_(std::in_place, core.runtime, core.config.access.inner_user) {}
@@ -266,17 +268,19 @@ class Broker {
     RMQ_TRY(CheckStoreName(ctx, core_, link_->client(),
                            JoinHostAndPort(Host(), core_.config.listen_port)));
     RMQ_TRY(takeover.Finish(ctx, *core_.store, core_.metadata, core_.stats.dropped));
+    RMQ_TRY(kept_.RestoreQueues(ctx));
     core_.metadata.AdoptStoredTopics();
     // Nothing goes before it is known who has read what.
     core_.store->OnExpiry([this](const store::Expiry& expiry) { unread_alarm_.Expiring(expiry); });
     core_.store->KeepWhatIsNeeded([this] {
-      return core_.sharing.is_behind() ? store::Pin{.from = {}} : core_.metadata.OldestNeeded();
+      return core_.sharing.is_behind() ? store::Pin{.from = {}} : OldestNeededByTables();
     });
+    core_.store->ChooseKeptMessagesBy(std::bind_front(&Broker::ChooseKeptMessages, this));
     core_.ConnectFollowers();
     core_.sharing.Start(ctx);
     core_.config.followers.retention.Connect(
         [this] { core_.store->SetRetention(core_.config.ToRetentionOptions()); });
-    core_.metadata.topics().FollowReserveTime([this](int64_t longest) { SetRetention(longest); });
+    core_.store->SetRetention(core_.config.ToRetentionOptions());
     core_.store->SetLongestWait(core_.config.longest_wait());
     RMQ_TRY(core_.metadata.SaveBeforeServing(ctx));
     RMQ_TRY(
@@ -292,11 +296,13 @@ class Broker {
         return store::Pin{.from = {}};
       }
       return store::Older(store::Older(session_->OldestNeeded(), core_.replication->OldestNeeded()),
-                          core_.metadata.OldestNeeded());
+                          OldestNeededByTables());
     });
     core_.store->OnArrival([this](const store::MessageArrival& arrival) {
       if (hears_arrivals_) session_->service().Arrived(arrival);
     });
+    ctx.executor().Spawn(watchers_, "review kept messages",
+                         [this](Context& own) { kept_.Run(own); });
     ctx.executor().Spawn(watchers_, "watch store", [this](Context& own) {
       if (core_.store->WaitForFailure(own).has_value()) store_failed_.Cancel();
     });
@@ -309,16 +315,37 @@ class Broker {
     return core_.replication->Start(ctx, primary_);
   }
 
-  // RETAIN-14.
-  void SetRetention(int64_t longest_reserve_hours) {
-    BrokerConfig& config = core_.config;
-    config.longest_reserve_hours = longest_reserve_hours;
-    core_.store->SetRetention(config.ToRetentionOptions());
-    if (config.reserved_hours() == config.file_reserved_time_hours) return;
-    RMQ_LOG(core_.runtime.log(), kWarn, "broker",
-            "a topic has reserve.time={0}, and all topics share one log: all messages are kept "
-            "for {0} hours, not for fileReservedTime={1}",
-            config.reserved_hours(), config.file_reserved_time_hours);
+  // RETAIN-12. A file that is to go does not wait for the next snapshot: SaveTablesOfOldestFile
+  // writes one.
+  store::Pin OldestNeededByTables() {
+    using enum store::Pin::Holder;
+    Metadata& metadata = core_.metadata;
+    const bool is_to_go = core_.store->log().disk().Plan().wants_expired;
+    return store::Older(
+        store::Older(is_to_go ? store::Pin{} : metadata.OldestNeeded(),
+                     {.from = metadata.recoveries().OldestNeeded(), .holder = kRecovery}),
+        {.from = metadata.cursors().OldestHeld(), .holder = kDelay});
+  }
+
+  Result<void> SaveTablesOfOldestFile(Context& ctx) {
+    Metadata& metadata = core_.metadata;
+    const CommitLogOffset end = core_.store->MinCommitLogOffset() + core_.store->log().file_size();
+    if (metadata.OldestNeeded().from >= end) return {};
+    RMQ_TRY(metadata.log().ApplyCommitted(ctx));
+    RMQ_TRY(metadata.Save(ctx));
+    if (metadata.OldestNeeded().from >= end) return {};
+    return Fail(ErrorCode::kUnavailable, "its changes of the tables are not saved yet");
+  }
+
+  // KEPT-10. A follower deletes a file only after its master, whose choice is in the log by then.
+  Result<void> ChooseKeptMessages(Context& ctx, store::DeletionCause cause) {
+    const store::Deletion deletion = core_.store->log().disk().Plan().deletion;
+    // SPACE-2: these two ignore all pins.
+    if (deletion != store::Deletion::kEarly && deletion != store::Deletion::kGoneAtMaster) {
+      RMQ_TRY(SaveTablesOfOldestFile(ctx));
+    }
+    const bool follows = session_.has_value() && !session_->self().role.master();
+    return follows ? core_.metadata.log().ApplyCommitted(ctx) : kept_.Choose(ctx, cause);
   }
 
   // BROKER-55. Until LastRun has noted a crash, only the store's mark tells the next run of
@@ -418,6 +445,7 @@ class Broker {
   const IpAddress address_;
   const std::string host_name_;  // brokerIP1 if it is a name
   UnreadAlarm unread_alarm_;
+  KeptMessages kept_;
   Frontend frontend_;
   StopDelay stop_delay_;
   std::optional<NameServerLink> link_;  // never empty

@@ -647,7 +647,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   if (self_.role.master()) survey.proxies = proxy_reports_.Survey(ctx.Now());
   survey.users_version = users_version_;
   survey.status = std::move(state.table);
-  survey.status["fileReservedTime"] = fmt::to_string(self_.config.reserved_hours());
+  survey.status["fileReservedTime"] = fmt::to_string(self_.config.file_reserved_time_hours);
   core_.replication->DescribeHistory(survey.status);
   const std::string version = survey.version;
   wire::RemotingCommand response = OkWithLargeJson(ctx, request, std::move(survey));

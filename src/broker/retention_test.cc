@@ -18,13 +18,15 @@ using wire::RemotingCommand;
 using wire::RequestCode;
 using wire::ResponseCode;
 
-// A file of the log holds some ten messages.
+// A file of the log holds some ten messages. Messages are deleted as by Apache's broker.
 KeyValues Keys() {
   return {{"mappedFileSizeCommitLog", "8192"},
           {"mappedFileSizeConsumeQueue", "320"},
           {"hotTailSize", "0"},
           {"deleteWhen", ""},
-          {"maxMessageSize", "4096"}};
+          {"maxMessageSize", "4096"},
+          {"keepUnreadMessages", "false"},
+          {"cleanFileForciblyEnable", "true"}};
 }
 
 SendSpec Message(int number) {

@@ -12,8 +12,8 @@ namespace rmq::wire {
 inline constexpr auto kSharedBrokerKeys = std::to_array<std::string_view>(
     {"brokerPermission", "cleanFileForciblyEnable", "deleteWhen", "diskMaxUsedSpaceRatio",
      "diskSpaceCleanForciblyRatio", "enableAutoInSyncReplicas", "fileReservedTime", "flushDiskType",
-     "inSyncReplicas", "minInSyncReplicas", "minLiteTTl", "pullRateLimits", "sendByteRateLimits",
-     "sendRateLimits", "storedByteLimits"});
+     "inSyncReplicas", "keepUnreadExceptGroups", "keepUnreadMessages", "minInSyncReplicas",
+     "minLiteTTl", "pullRateLimits", "sendByteRateLimits", "sendRateLimits", "storedByteLimits"});
 
 // The start of the last remark with which a replica responds to an update of such keys.
 inline constexpr std::string_view kOnlyThisMemberRemark =

@@ -98,6 +98,10 @@ bool OptsOutOfSyncFlush(const Attributes& topic) {
   return !topic.empty() && ValueOfAttribute(topic, kAttributeFlushDiskType) == "ASYNC_FLUSH";
 }
 
+bool OptsOutOfKeeping(const Attributes& group) {
+  return ValueOfAttribute(group, kAttributeKeepUnread) == "false";
+}
+
 std::optional<LiteGroup> LiteGroup::Of(const Attributes& group) {
   const std::string_view parent = ValueOfAttribute(group, kAttributeLiteBindTopic);
   if (parent.empty()) return std::nullopt;

@@ -43,6 +43,7 @@ inline constexpr std::string_view kAttributeMessageType = "message.type";
 inline constexpr std::string_view kAttributeReserveTime = "reserve.time";
 inline constexpr std::string_view kAttributeDedupWindow = "dedup.window";
 inline constexpr std::string_view kAttributeFlushDiskType = "flush.disk.type";
+inline constexpr std::string_view kAttributeKeepUnread = "keep.unread.messages";
 inline constexpr std::string_view kAttributeLiteExpiration = "lite.topic.expiration";
 inline constexpr std::string_view kAttributeLiteBindTopic = "lite.bind.topic";
 inline constexpr std::string_view kAttributeLiteModel = "lite.sub.model";
@@ -65,9 +66,10 @@ inline const KnownAttribute kTopicAttributes[] = {
     {kAttributeFlushDiskType, AttributeKind::kOneOf, {"ASYNC_FLUSH"}},
     {kAttributeLiteExpiration, AttributeKind::kNumber, {}}};
 
-// Apache: SubscriptionGroupAttributes, LiteSubscription….
+// Apache: SubscriptionGroupAttributes, LiteSubscription…. keep.unread.messages is ours.
 inline const KnownAttribute kGroupAttributes[] = {
     {"priority.factor", AttributeKind::kNumber, {}, false},
+    {kAttributeKeepUnread, AttributeKind::kOneOf, {"true", "false"}},
     {kAttributeLiteBindTopic, AttributeKind::kText, {}},
     {kAttributeLiteModel, AttributeKind::kOneOf, {"Shared", "Exclusive"}},
     {kAttributeLiteResetAtTakeover, AttributeKind::kOneOf, {"true", "false"}},
@@ -88,6 +90,7 @@ minutes LiteExpirationOf(const Attributes& topic);
 bool IsFifoTopic(const Attributes& topic);
 bool IsLiteParent(const Attributes& topic);
 bool OptsOutOfSyncFlush(const Attributes& topic);
+bool OptsOutOfKeeping(const Attributes& group);
 
 // The attributes of a consumer group for lite topics.
 struct LiteGroup {

@@ -62,20 +62,8 @@ Result<void> CheckMessageType(const BrokerConfig& config, const Attributes& chan
   return wire::CheckNewMessageType(type->second, config.enable_mixed_message_type);
 }
 
-// RETAIN-16, LITE-9. A topic keeps a value that it has had before.
-Result<void> CheckTimes(const BrokerConfig& config, const wire::TopicConfig* before,
-                        const wire::TopicConfig& topic) {
-  const milliseconds reserved = wire::ReserveTimeOf(topic.attributes);
-  if (reserved > hours(config.file_reserved_time_hours) &&
-      (before == nullptr || reserved != wire::ReserveTimeOf(before->attributes))) {
-    return Fail(
-        ErrorCode::kInvalidArgument,
-        fmt::format("topic {}: reserve.time={} is longer than this broker's "
-                    "fileReservedTime of {} hours. All topics share one log, so none can "
-                    "be kept longer than the others: raise fileReservedTime",
-                    topic.topic_name, topic.attributes.at(std::string(wire::kAttributeReserveTime)),
-                    config.file_reserved_time_hours));
-  }
+// LITE-9.
+Result<void> CheckLiteExpiration(const wire::TopicConfig& topic) {
   const auto expiration = topic.attributes.find(std::string(wire::kAttributeLiteExpiration));
   if (expiration == topic.attributes.end() || !wire::IsLiteParent(topic.attributes)) return {};
   const int64_t count = ParseInteger(expiration->second).value_or(0);
@@ -109,7 +97,7 @@ Answer TopicAdmin::PutTopics(Context& ctx, Request& request,
     const Attributes changes = topic.attributes;
     RMQ_TRY(topic.attributes, ChangedAttributes(kTopicAttributes, before, changes));
     Result<void> creatable = CheckCreatable(topics_, before, topic);
-    if (creatable.has_value()) creatable = CheckTimes(self_.config, before, topic);
+    if (creatable.has_value()) creatable = CheckLiteExpiration(topic);
     if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
     if (only_checks) continue;
     NoteIdleAttributes(self_.runtime.log(), kTopicAttributes, "topic " + topic.topic_name, changes,

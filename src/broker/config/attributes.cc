@@ -31,10 +31,6 @@ std::unexpected<Error> WrongFormat(std::string_view change) {
 
 }  // namespace
 
-int64_t ReserveHoursOf(const Attributes& attributes) {
-  return std::chrono::ceil<hours>(wire::ReserveTimeOf(attributes)).count();
-}
-
 void NoteIdleAttributes(runtime::Log& log, std::span<const KnownAttribute> known,
                         std::string_view owner, const Attributes& changes, std::string& remark) {
   for (const KnownAttribute& attribute : known) {

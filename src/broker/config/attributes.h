@@ -18,9 +18,6 @@ using wire::kTopicAttributes;
 
 using wire::Attributes;
 
-// Rounded up; 0 if a topic with these attributes has none.
-int64_t ReserveHoursOf(const Attributes& attributes);
-
 // Warns of each attribute without effect that `changes` set for `owner`, such as "topic orders".
 // `remark` becomes the last such line.
 void NoteIdleAttributes(runtime::Log& log, std::span<const KnownAttribute> known,

@@ -115,14 +115,9 @@ std::string FaultOfFurtherLogDirectories(std::string_view text) {
 
 }  // namespace
 
-int64_t BrokerConfig::reserved_hours() const {
-  return std::clamp<int64_t>(longest_reserve_hours, file_reserved_time_hours,
-                             kLongestMs / 3'600'000);
-}
-
 store::RetentionOptions BrokerConfig::ToRetentionOptions() const {
   store::RetentionOptions options;
-  options.reserved = hours(reserved_hours());
+  options.reserved = hours(file_reserved_time_hours);
   options.hours_of_day = HoursOf(delete_when).value_or(std::vector<int>());
   options.max_used_percent = disk_max_used_space_ratio;
   options.forced_percent = disk_space_clean_forcibly_ratio;
@@ -586,31 +581,32 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
 
 void AddRetentionKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.BeginSection("Retention");
-  schema.Add(
-      "fileReservedTime", c.file_reserved_time_hours, c.followers.retention,
-      {"A CommitLog file expires when its newest message is this old, whether consumed or not.",
-       "hours"},
-      {.min = 0, .max = kLongestMs / 3'600'000, .important = true});
+  schema.Add("fileReservedTime", c.file_reserved_time_hours, c.followers.retention,
+             {"A CommitLog file expires when its newest message is this old.", "hours"},
+             {.min = 0, .max = kLongestMs / 3'600'000, .important = true});
   schema.Add(
       "deleteWhen", c.delete_when, c.followers.retention,
       "The hours of the day, in local time, in which expired files are deleted, as in 04;16.",
       {.fault = FaultOfHours, .important = true});
+  schema.Add("keepUnreadMessages", c.keep_unread_messages, c.followers.retention,
+             "Keeps dead letters, and the messages that a consumer group has not consumed, after "
+             "their CommitLog file has expired.");
+  schema.Add("keepUnreadExceptGroups", c.keep_unread_except_groups, c.followers.retention,
+             "The consumer groups for which no messages are kept, separated by commas. A name may "
+             "end with *.");
   schema.Add("diskMaxUsedSpaceRatio", c.disk_max_used_space_ratio, c.followers.retention,
-             {"Above this disk use, expired files are deleted at any hour. The broker limits the "
-              "value to the range of 10 to 95.",
-              "%"},
-             {.important = true});
+             {"Above this disk use, expired files are deleted at any hour.", "%"},
+             {.min = 0, .max = 100, .important = true});
   schema.Add("diskSpaceCleanForciblyRatio", c.disk_space_clean_forcibly_ratio,
              c.followers.retention,
-             {"Above this disk use, the oldest files are deleted even if they have not expired. "
-              "The broker limits the value to the range of 30 to 85.",
-              "%"});
+             {"Above this disk use, the oldest consumed messages are deleted before they expire. "
+              "100 turns that off.",
+              "%"},
+             {.min = 0, .max = 100});
   schema.Add("diskSpaceWarningLevelRatio", c.disk_space_warning_level_ratio, c.followers.retention,
-             {"Above this disk use, sends are refused. The broker limits the value to the range of "
-              "35 to 90.",
-              "%"});
+             {"Above this disk use, sends are refused.", "%"}, {.min = 1, .max = 100});
   schema.Add("cleanFileForciblyEnable", c.clean_file_forcibly_enable, c.followers.retention,
-             "Allows deleting files that have not expired, above diskSpaceCleanForciblyRatio.");
+             "Deletes unread messages, too, above diskSpaceCleanForciblyRatio.");
   schema.Add("cleanResourceInterval", c.clean_resource_interval_ms, c.followers.retention,
              {"How often the broker looks for files to delete, and for messages that are older "
               "than the reserve.time of their topic.",
@@ -789,7 +785,7 @@ void AddMetricsKeys(ConfigSchema& schema, BrokerConfig& c) {
 void MarkCriticalKeys(ConfigSchema& schema) {
   schema.MarkCritical({"flushDiskType", "flushIntervalCommitLog", "fileReservedTime",
                        "cleanFileForciblyEnable", "diskSpaceCleanForciblyRatio",
-                       "messageDelayLevel", "enabledAppendPropCRC"});
+                       "keepUnreadMessages", "messageDelayLevel", "enabledAppendPropCRC"});
   schema.MarkCritical({"brokerClusterName", "brokerName", "brokerId", "brokerRole",
                        "haMasterAddress", "recoverFromSlave", "inSyncReplicas", "minInSyncReplicas",
                        "enableAutoInSyncReplicas", "enableDLegerCommitLog", "dLegerGroup",

@@ -147,12 +147,13 @@ struct BrokerConfig {
 
   // What goes when
   int32_t file_reserved_time_hours = 72;
-  int64_t longest_reserve_hours = 0;  // no key: the largest reserve.time of the topics
-  std::string delete_when = "04";     // hours of the day, local time, separated by ;
+  bool keep_unread_messages = true;
+  std::string keep_unread_except_groups;
+  std::string delete_when = "04";  // hours of the day, local time, separated by ;
   int32_t disk_max_used_space_ratio = 75;
   int32_t disk_space_clean_forcibly_ratio = 85;
   int32_t disk_space_warning_level_ratio = 90;
-  bool clean_file_forcibly_enable = true;
+  bool clean_file_forcibly_enable = false;
   int32_t clean_resource_interval_ms = 10'000;
   int32_t delete_file_batch_max = 10;
   int32_t delete_commit_log_files_interval_ms = 100;
@@ -224,8 +225,6 @@ struct BrokerConfig {
     return broker_fast_failure_enable ? milliseconds(wait_time_in_send_queue_ms)
                                       : nanoseconds::max();
   }
-  // RETAIN-14.
-  int64_t reserved_hours() const;
   store::StoreOptions ToStoreOptions(int64_t machine_memory) const;
   // BROKER-118: the unit in which the memory budget is shared out.
   int64_t EighthOfMemory(int64_t machine_memory) const;

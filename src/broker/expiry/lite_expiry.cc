@@ -25,7 +25,7 @@ constexpr size_t kEndJsonSize = 3 * (wire::kMaxLightQueueLength + 16);
 }  // namespace
 
 void LiteExpiry::Run(Context& ctx) {
-  MessageAges ages(self_, store_);
+  MessageAges ages(self_.runtime.clock(), store_);
   // The interval may be changed meanwhile.
   milliseconds longest_pause = kFirstLiteExpiry;
   for (Tick last = ctx.Now(); ctx.SleepFor(seconds(1)).has_value();) {
@@ -70,11 +70,14 @@ Result<void> LiteExpiry::ExpireOfParent(Context& ctx, MessageAges& ages,
     RMQ_TRY(const MessageAges::Boundary young, ages.FindYounger(ctx, parent, age));
     floor = young.at;
   }
+  const CommitLogOffset too_old = floor;
   floor = std::max(floor, store_.MinCommitLogOffset());
   if (floor.value == 0) return {};
   std::vector<std::string> expired;
   RMQ_TRY(ForEachLiteQueue(&ctx, store_, parent, [&](const store::QueueInfo& queue) {
-    if (queue.last_offset <= floor) expired.push_back(queue.topic);
+    // A queue whose messages have left the log may still have kept ones.
+    if (queue.last_offset <= (queue.min == queue.max ? floor : too_old))
+      expired.push_back(queue.topic);
   }));
   const size_t most = std::max<size_t>(metadata_.log().max_change_size() / kEndJsonSize, 1);
   for (std::span<const std::string> rest = expired; !rest.empty();) {

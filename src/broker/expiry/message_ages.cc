@@ -4,10 +4,16 @@
 
 namespace rmq::broker {
 
+Result<QueueOffset> MessageAges::FirstYounger(Context& ctx, const store::QueueInfo& queue,
+                                              milliseconds age) {
+  const int64_t now =
+      std::min(clock_.WallNow().ms, begun_wall_.ms + (ctx.Now() - begun_) / milliseconds(1));
+  return store_.OffsetByTime(ctx, queue.topic, queue.queue_id, WallTime{now - age.count()},
+                             store::TimeBoundary::kLower);
+}
+
 Result<MessageAges::Boundary> MessageAges::FindYounger(Context& ctx, const std::string& topic,
                                                        milliseconds age) {
-  const int64_t now =
-      std::min(self_.now().ms, begun_wall_.ms + (ctx.Now() - begun_) / milliseconds(1));
   Boundary boundary{.at = store_.MaxCommitLogOffset()};
   CommitLogOffset oldest = boundary.at;
   // `offset` and what follows may be holes, or hidden meanwhile.
@@ -24,9 +30,7 @@ Result<MessageAges::Boundary> MessageAges::FindYounger(Context& ctx, const std::
   };
   for (const store::QueueInfo& queue : store_.Queues(topic)) {
     if (queue.min == queue.max) continue;
-    RMQ_TRY(const QueueOffset young,
-            store_.OffsetByTime(ctx, topic, queue.queue_id, WallTime{now - age.count()},
-                                store::TimeBoundary::kLower));
+    RMQ_TRY(const QueueOffset young, FirstYounger(ctx, queue, age));
     RMQ_TRY(lower_to(boundary.at, queue, young));
     if (young > queue.min) RMQ_TRY(lower_to(oldest, queue, queue.min));
   }

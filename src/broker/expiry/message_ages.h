@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/common/local_broker.h"
+#include "runtime/runtime.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
@@ -14,17 +14,19 @@ namespace rmq::broker {
 class MessageAges {
  public:
   // Both outlive it.
-  MessageAges(const LocalBroker& self, store::MessageStore& store)
-      : self_(self), store_(store), begun_(self.runtime.clock().Now()), begun_wall_(self.now()) {}
+  MessageAges(const runtime::Clock& clock, store::MessageStore& store)
+      : clock_(clock), store_(store), begun_(clock.Now()), begun_wall_(clock.WallNow()) {}
 
   struct Boundary {
     CommitLogOffset at;      // No younger message of the topic lies in front of this.
     bool has_older = false;  // Readers still get a message in front of it.
   };
   Result<Boundary> FindYounger(Context& ctx, const std::string& topic, milliseconds age);
+  // The same in one queue, as a queue offset.
+  Result<QueueOffset> FirstYounger(Context& ctx, const store::QueueInfo& queue, milliseconds age);
 
  private:
-  const LocalBroker& self_;
+  const runtime::Clock& clock_;
   store::MessageStore& store_;
   const Tick begun_;
   const WallTime begun_wall_;

@@ -97,7 +97,7 @@ Result<void> TopicRetention::Expire(Context& ctx, MessageAges& ages, const std::
 }
 
 void TopicRetention::Run(Context& ctx) {
-  MessageAges ages(self_, store_);
+  MessageAges ages(self_.runtime.clock(), store_);
   do {
     std::vector<std::pair<std::string, milliseconds>> times;
     const auto note = [&](const std::string& name, const wire::TopicConfig& topic) {

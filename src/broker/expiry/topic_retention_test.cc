@@ -70,14 +70,6 @@ SIM_TEST_SEEDS(TopicRetention, CopiesThatExpireDuringAStartAreNotDeliveredAgain,
   EXPECT_EQ(Number(max, "offset"), 501);
 }
 
-// RETAIN-16
-SIM_TEST(TopicRetention, ALongerTimeThanTheBrokersIsRefused) {
-  PopDesk desk(ctx, sim, {{"fileReservedTime", "48"}});
-  EXPECT_THAT(desk.Ask(CreateTopicWith("T", "+reserve.time=49")).remark,
-              HasSubstr("longer than this broker's fileReservedTime of 48 hours"));
-  EXPECT_EQ(desk.Ask(CreateTopicWith("T", "+reserve.time=2d")).code, 0);
-}
-
 // RETAIN-18: a gRPC consumer retries a message by making it invisible for a while.
 SIM_TEST(TopicRetention, AMessageThatIsBeingRetriedBecomesADeadLetterBeforeItExpires) {
   PopDesk desk(ctx, sim);

@@ -95,6 +95,11 @@ MessageIntake::Verdict MessageIntake::CheckTopicName(std::string_view topic,
     return Refusal(ResponseCode::kNoPermission,
                    fmt::format("Sending message to topic[{}] is forbidden.", topic));
   }
+  // KEPT-5. A consumer that sends its own retry can't go on without it (CURSOR-8).
+  const auto refusal = stored_bytes_.refusals().find(topic);
+  if (refusal != stored_bytes_.refusals().end() && !wire::IsRetryOrDlqTopic(topic)) {
+    return Refusal(ResponseCode::kServiceNotAvailable, refusal->second);
+  }
   return std::nullopt;
 }
 

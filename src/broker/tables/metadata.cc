@@ -63,7 +63,7 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       subscriptions_(log_, clients, runtime.clock()),
       deliveries_(log_, runtime, store, config.ToTimerOptions()),
       catalog_(config.broker_name),
-      floors_(store.floors()),
+      floors_(store),
       grace_periods_(log_, runtime.clock()),
       recoveries_(log_),
       stored_bytes_(log_, config, store, runtime.clock()),
@@ -326,11 +326,8 @@ void Metadata::SaveWhenTopicsChange(Context& ctx) {
 
 store::Pin Metadata::OldestNeeded() const {
   const bool saved = !log_.has_unapplied_records() && log_.applied_offset() <= checkpoint_;
-  using enum store::Pin::Holder;
-  return store::Older(
-      store::Older(saved ? store::Pin{} : store::Pin{.from = checkpoint_, .holder = kTables},
-                   {.from = recoveries_.OldestNeeded(), .holder = kRecovery}),
-      {.from = cursors_.OldestHeld(), .holder = kDelay});
+  if (saved) return {};
+  return {.from = checkpoint_, .holder = store::Pin::Holder::kTables};
 }
 
 // --- replicas ---

@@ -75,7 +75,7 @@ class Metadata {
   void SaveIfDue(Context& ctx);
   // To be called when flushConsumerOffsetInterval has changed.
   void IntervalChanged() { save_wanted_.NotifyAll(); }
-  // Neither a start nor a running recovery needs a record in front of this.
+  // A start needs no record in front of this.
   [[nodiscard]] store::Pin OldestNeeded() const;
 
   // As ha::Host describes them.

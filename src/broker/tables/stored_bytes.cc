@@ -32,7 +32,7 @@ const ByteCounts& StoredBytes::CountsOf(ByteOwner owner) const {
 
 ByteCounts::Horizon StoredBytes::HorizonAt(WallTime now) const {
   return {.log_begin = store_.MinCommitLogOffset().value,
-          .expired_ms = now.ms - milliseconds(hours(config_.reserved_hours())).count()};
+          .expired_ms = now.ms - milliseconds(hours(config_.file_reserved_time_hours)).count()};
 }
 
 // --- counting ---
@@ -46,6 +46,7 @@ void StoredBytes::BeginCounting() {
 
 void StoredBytes::BecomeReplica() {
   is_counting_ = false;
+  refusals_.clear();
   for (Ledger& ledger : ledgers_) {
     ledger.current = ledger.unlogged = {};
     ledger.recent.clear();

@@ -100,6 +100,11 @@ class StoredBytes final : public Table<StoredBytesChange, StoredBytesState> {
   // What counts against a limit: the bytes within the retention time, and those in flight.
   [[nodiscard]] int64_t UsedBy(ByteOwner owner, std::string_view name) const;
 
+  // KEPT-5: by topic, why it takes no sends.
+  using Refusals = std::map<std::string, std::string, std::less<>>;
+  [[nodiscard]] const Refusals& refusals() const { return refusals_; }
+  void set_refusals(Refusals refusals) { refusals_ = std::move(refusals); }
+
   // Brings CountsOf and has_unlogged up to date.
   void Settle();
   [[nodiscard]] bool has_unlogged(ByteOwner owner) const {
@@ -142,6 +147,7 @@ class StoredBytes final : public Table<StoredBytesChange, StoredBytesState> {
   store::MessageStore& store_;
   const runtime::Clock& clock_;
   std::array<Ledger, 2> ledgers_;
+  Refusals refusals_;
   std::optional<CommitLogOffset> last_logged_;
   bool is_counting_ = false;
   CommitLogOffset last_counted_;  // of this master

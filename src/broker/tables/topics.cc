@@ -57,7 +57,6 @@ void Topics::ReplaceState(TopicsState state) {
   for (const auto& [name, count] : state.readable_queues.value_or(ReadableQueueCounts())) {
     SetReadableQueueCount(name, count);
   }
-  FindLongestReserveTime();
   changed_.NotifyAll();
 }
 
@@ -75,28 +74,18 @@ std::vector<std::string> Topics::RowsOnlyIn(const TopicsState& former) {
     topics_[name] = topic;
     deleted_.erase(name);
   }
-  FindLongestReserveTime();
   return names;
 }
 
 void Topics::ApplyChange(TopicsChange change, const RecordInfo& record) {
   bool changed = !change.remove.empty();
-  bool has_reserve_time = false;  // before or after
-  const auto note = [&](const wire::TopicConfig* topic) {
-    has_reserve_time |= topic != nullptr && ReserveHoursOf(topic->attributes) > 0;
-  };
-  for (const std::string& name : change.remove) {
-    note(Find(name));
-    Remove(name, record);
-  }
+  for (const std::string& name : change.remove) Remove(name, record);
   for (wire::TopicConfig& topic : change.create) {
     if (!topics_.contains(topic.topic_name)) change.put.push_back(std::move(topic));
   }
   for (const wire::TopicConfig& topic : change.put) {
     const wire::TopicConfig* before = Find(topic.topic_name);
     changed |= before == nullptr || *before != topic;
-    note(before);
-    note(&topic);
     deleted_.erase(topic.topic_name);
     // No queue becomes unreadable before the master has found it consumed.
     const int32_t readable = before == nullptr ? 0 : ReadableQueueCount(*before);
@@ -118,7 +107,6 @@ void Topics::ApplyChange(TopicsChange change, const RecordInfo& record) {
     drain_ = *std::move(change.drain);
     MarkChanged();
   }
-  if (has_reserve_time) FindLongestReserveTime();
   if (!changed) return;
   if (!change.remove.empty() || change.readable_queues.has_value() || !change.in_order.empty() ||
       change.drain.has_value()) {
@@ -144,21 +132,6 @@ bool Topics::SetReadableQueueCount(const std::string& name, int32_t count) {
 int32_t Topics::ReadableQueueCount(const wire::TopicConfig& topic) const {
   const auto kept = with_kept_queues_.find(topic.topic_name);
   return kept == with_kept_queues_.end() ? topic.read_queue_nums : kept->second.read_queue_nums;
-}
-
-void Topics::FollowReserveTime(std::function<void(int64_t)> follow) {
-  follow_reserve_time_ = std::move(follow);
-  follow_reserve_time_(longest_reserve_hours_);
-}
-
-void Topics::FindLongestReserveTime() {
-  int64_t longest = 0;
-  for (const auto& [name, topic] : topics_) {
-    longest = std::max(longest, ReserveHoursOf(topic.attributes));
-  }
-  if (std::exchange(longest_reserve_hours_, longest) != longest && follow_reserve_time_) {
-    follow_reserve_time_(longest);
-  }
 }
 
 void Topics::Remove(const std::string& topic, const RecordInfo& record) {

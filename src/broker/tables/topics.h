@@ -151,12 +151,7 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   // Notified after every change: who registers with NameServers waits here.
   runtime::Condition& changed() { return changed_; }
 
-  // Calls `follow` with the largest reserve.time of all topics in hours, or 0: now, and after each
-  // change of that number.
-  void FollowReserveTime(std::function<void(int64_t)> follow);
-
  private:
-  void FindLongestReserveTime();
   void AddSystem(std::string_view topic, int32_t queues, int32_t perm);
   // `only`: nothing but these topics has changed, and they exist.
   void Changed(std::optional<std::vector<std::string>> only = std::nullopt);
@@ -187,8 +182,6 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   runtime::Condition changed_;
   // The last changes, each with the data version before it.
   std::deque<std::pair<wire::DataVersion, std::vector<std::string>>> recent_;
-  int64_t longest_reserve_hours_ = 0;
-  std::function<void(int64_t)> follow_reserve_time_;
 };
 
 }  // namespace rmq::broker

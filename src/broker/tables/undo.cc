@@ -6,6 +6,7 @@
 
 #include "broker/tables/backlog.h"
 #include "store/floors.h"
+#include "store/kept/extracts.h"
 #include "store/replicated_log.h"
 
 namespace rmq::broker {
@@ -27,7 +28,10 @@ std::set<std::string> GroupsWithPositions(Metadata& metadata, const std::string&
 }
 
 CommitLogOffset BeginOfTopic(store::MessageStore& store, const std::string& topic) {
-  const CommitLogOffset begin = std::max(store.MinCommitLogOffset(), store.floors().Of(topic));
+  // A recovery reads only the log, so it has to say that kept messages are missing.
+  const bool has_kept = store.extracts().choice().topics.contains(topic);
+  const CommitLogOffset begin =
+      std::max(has_kept ? CommitLogOffset{} : store.MinCommitLogOffset(), store.floors().Of(topic));
   const store::ReplicatedLog::LastDeletions deletions = store.log().last_deletions();
   const auto deletion = deletions.find(topic);
   return deletion == deletions.end() ? begin : std::max(begin, CommitLogOffset{deletion->second});
