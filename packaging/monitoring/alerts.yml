@@ -141,11 +141,20 @@ groups:
         expr: rocketmq_storage_size_bytes / rocketmq_storage_capacity_bytes > 0.8
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "The disk of {{ $labels.instance }} is over 80% full; above 85%, the broker deletes messages that have not expired"}
+        annotations: {summary: "The disk of {{ $labels.instance }} is over 80% full; above 85%, the broker deletes consumed messages early and refuses the topics that keep the most"}
       - alert: RocketMQDiskFull
         expr: rocketmq_storage_full == 1
         labels: {severity: critical}
         annotations: {summary: "The disk of {{ $labels.instance }} is full, so the broker refuses messages"}
+      - alert: RocketMQMessagesOutliveTheirLog
+        expr: rocketmq_storage_kept_bytes{consumer_group!=""} > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} keeps expired messages of {{ $labels.topic }} for {{ $labels.consumer_group }}; let it catch up, or delete it"}
+      - alert: RocketMQTopicRefused
+        expr: rocketmq_storage_refused_topics > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses a topic that keeps too much; mqadmin diskUsage names it and the remedy"}
       - alert: RocketMQLogDamaged
         expr: rocketmq_storage_damaged_bytes > 0
         labels: {severity: critical}

@@ -658,3 +658,25 @@ tests:
           - exp_labels: {severity: critical, job: mq, instance: "e0:5557", cluster: c, node_id: broker-a, node_type: broker, broker_site: east}
             exp_annotations: {summary: "e0:5557 at the site east still serves broker-a after a takeover; stop it or its clients"}
       - {eval_time: 11m, alertname: RocketMQOldHomeStillServes, exp_alerts: []}
+  - name: kept messages fire only for a consumer group, and a refused topic at once
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_storage_kept_bytes{instance="a:5557",topic="orders",consumer_group="billing"}'
+        values: 4096x70
+      - series: 'rocketmq_storage_kept_bytes{instance="a:5557",topic="audit",consumer_group=""}'
+        values: 4096x70
+      - series: 'rocketmq_storage_refused_topics{instance="a:5557"}'
+        values: 0x4 1x5
+    alert_rule_test:
+      - {eval_time: 30m, alertname: RocketMQMessagesOutliveTheirLog, exp_alerts: []}
+      - eval_time: 65m
+        alertname: RocketMQMessagesOutliveTheirLog
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:5557", topic: orders, consumer_group: billing}
+            exp_annotations: {summary: "a:5557 keeps expired messages of orders for billing; let it catch up, or delete it"}
+      - {eval_time: 4m, alertname: RocketMQTopicRefused, exp_alerts: []}
+      - eval_time: 6m
+        alertname: RocketMQTopicRefused
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "a:5557"}
+            exp_annotations: {summary: "a:5557 refuses a topic that keeps too much; mqadmin diskUsage names it and the remedy"}

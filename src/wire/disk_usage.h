@@ -28,12 +28,28 @@ struct DiskShare {
   }
 };
 
+// A topic's messages that have outlived their log files.
+struct KeptShare {
+  std::string topic;
+  int64_t bytes = 0;
+  std::string group;  // the consumer group that holds the most of them; empty: none does
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("topic", topic);
+    v.Field("bytes", bytes);
+    v.Field("group", group);
+  }
+};
+
 struct DiskUsage {
   int64_t log_bytes = 0;
   int64_t other_bytes = 0;  // those of the log that belong to none of `topics`
   // Each has the 1,000 largest, the largest first.
   std::vector<DiskShare> topics;
   std::vector<DiskShare> users;
+  std::vector<KeptShare> kept;
+  std::vector<std::string> refusals;  // why sends to single topics are refused (KEPT-5)
 
   template <typename V>
   void Fields(V& v) {
@@ -41,6 +57,8 @@ struct DiskUsage {
     v.Field("otherBytes", other_bytes);
     v.Field("topics", topics);
     v.Field("users", users);
+    v.Field("kept", kept);
+    v.Field("refusals", refusals);
   }
 };
 

@@ -152,11 +152,20 @@ Result<void> ShowDiskUsage(Context& ctx, Session& s) {
       }
     }
     print(broker.address, "other", usage.other_bytes, "-", "-");
+    for (const wire::KeptShare& kept : usage.kept) {
+      const std::string holder = kept.group.empty() ? "" : "@" + kept.group;
+      print(broker.address, fmt::format("Kept:{}{}", kept.topic, holder), kept.bytes, "-", "-");
+    }
+    for (const std::string& refusal : usage.refusals) {
+      s.out.Print("{} refuses sends: {}\n", broker.address, refusal);
+    }
     s.out.Row({{"address", broker.address},
                {"logBytes", usage.log_bytes},
                {"otherBytes", usage.other_bytes},
                {"topics", usage.topics},
-               {"users", usage.users}});
+               {"users", usage.users},
+               {"kept", usage.kept},
+               {"refusals", usage.refusals}});
   }
   return {};
 }

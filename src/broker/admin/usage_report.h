@@ -27,6 +27,8 @@ class UsageReport {
   void Refresh(Context& ctx);
   // The 1,000 largest, the largest first.
   std::vector<wire::DiskShare> SharesOf(ByteOwner owner);
+  Result<std::vector<wire::KeptShare>> KeptShares(Context& ctx);
+  std::string HolderOf(const std::string& topic);
 
   const BrokerConfig& config_;
   Metadata& metadata_;
