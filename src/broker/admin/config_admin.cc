@@ -42,11 +42,13 @@ std::string Gigabytes(uint64_t bytes) {
 }
 
 void DescribeDisk(const BrokerConfig& config, const runtime::DiskSpace& space,
-                  std::map<std::string, std::string>& t) {
+                  const runtime::DiskSpace& of_root, std::map<std::string, std::string>& t) {
   const std::string ratio = Percent(space.total_bytes - space.available_bytes, space.total_bytes);
   t["commitLogDiskRatio"] = ratio;
-  t["consumeQueueDiskRatio"] = ratio;
-  t[fmt::format("commitLogDiskRatio_{}/commitlog", config.store_root)] = ratio;
+  t["consumeQueueDiskRatio"] =
+      Percent(of_root.total_bytes - of_root.available_bytes, of_root.total_bytes);
+  const std::string& path = config.store_commit_log_path;
+  t["commitLogDiskRatio_" + (path.empty() ? config.store_root + "/commitlog" : path)] = ratio;
   t["commitLogDirCapacity"] = fmt::format("Total : {}, Free : {}.", Gigabytes(space.total_bytes),
                                           Gigabytes(space.available_bytes));
 }
@@ -125,7 +127,8 @@ Result<wire::KVTable> ConfigAdmin::RuntimeInfo(Context& ctx) {
   t["startAcceptSendRequestTimeStamp"] =
       fmt::to_string(self_.config.start_accept_send_request_time);
   RMQ_TRY(const runtime::DiskSpace space, store_.Space(ctx));
-  DescribeDisk(self_.config, space, t);
+  RMQ_TRY(const auto of_root, self_.runtime.files().Space(ctx, self_.config.store_root));
+  DescribeDisk(self_.config, space, of_root, t);
   const auto earliest = store_.EarliestStoreTime(ctx);
   t["earliestMessageTimeStamp"] = fmt::to_string(earliest.has_value() ? earliest->ms : -1);
   DescribeStore(stats, t);
