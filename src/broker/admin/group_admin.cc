@@ -285,7 +285,10 @@ Result<void> GroupAdmin::AddConsumption(Context& ctx, const std::string& group,
     const QueueOffset owed_until = backlog.pending_count > 0 ? backlog.next : consumed;
     wire::OffsetWrapper& offsets =
         stats.offset_table[{topic, self_.config.broker_name, queue.queue_id}];
-    offsets.broker_offset = queue.max.value;
+    // CURSOR-8: a held retry has no offset yet, and still counts as lag.
+    const Cursor* cursor = metadata_.cursors().Find(group, topic, queue.queue_id);
+    const bool holds = cursor != nullptr && cursor->held() != nullptr;
+    offsets.broker_offset = queue.max.value + (holds ? std::ssize(*cursor->held()) : 0);
     offsets.consumer_offset = consumed.value;
     offsets.pull_offset =
         (backlog.is_popped ? backlog.next : std::max({consumed, pulled, owed_until})).value;

@@ -6,6 +6,7 @@
 
 #include "broker/broker_for_test.h"
 #include "broker/pop/pop_for_test.h"
+#include "wire/stats_bodies.h"
 
 namespace rmq::broker {
 namespace {
@@ -255,8 +256,7 @@ SIM_TEST(SendBack, OfGosClientGetsNoResponseIfItFails) {
 
 // CURSOR-8, SPACE-4.
 SIM_TEST(SendBack, IsHeldOnAFullDiskAndThroughARestart) {
-  CursorDesk desk(ctx, sim,
-                  {{"mappedFileSizeCommitLog", "65536"}, {"cleanFileForciblyEnable", "false"}});
+  CursorDesk desk(ctx, sim, {{"mappedFileSizeCommitLog", "65536"}});
   desk.Join();
   const std::string body(40'000, 'x');
   desk.Put(body);
@@ -267,6 +267,11 @@ SIM_TEST(SendBack, IsHeldOnAFullDiskAndThroughARestart) {
   EXPECT_EQ(desk.SendBack(log_offset), ResponseCode::kSuccess);
   desk.Wait(seconds(15));
   EXPECT_THAT(VisibleBodies(desk.client, desk.broker, "%RETRY%G"), IsEmpty());
+  const auto stats = desk.Ask(
+      RawRequest(RequestCode::kGetConsumeStats, {{"consumerGroup", "G"}, {"topic", "%RETRY%G"}}));
+  const auto offsets = wire::FromJson<wire::ConsumeStats>(stats.body).value().offset_table;
+  ASSERT_EQ(offsets.size(), 1U);
+  EXPECT_EQ(offsets.begin()->second.broker_offset - offsets.begin()->second.consumer_offset, 1);
   desk.broker.Kill();
   desk.broker.disk().SetCapacity(int64_t{1} << 30);
   ASSERT_TRUE(desk.broker.StartAndWait(ctx));
