@@ -531,9 +531,13 @@ Answer GroupAdmin::ResetOffsets(Context& ctx, Request& request) {
     reset[OffsetKey(header.topic, header.group)][queue.queue_id] = offset;
   }
   NoteOffsetValues(request, metadata_.cursors(), reset);
-  const RecoveryEntry undo = UndoOf(metadata_, header.group, reset);
-  RMQ_TRY(change.Commit(ctx, {metadata_.cursors().Encode({.reset = std::move(reset)}),
-                              metadata_.recoveries().Adding(undo)}));
+  // The first resend to a consumer group that pops gives it an offset in its retry topic.
+  const bool is_undoable = wire::NormalTopic(header.topic, header.group) == header.topic ||
+                           metadata_.cursors().Of(header.group, header.topic) != nullptr;
+  const RecoveryEntry undo = is_undoable ? UndoOf(metadata_, header.group, reset) : RecoveryEntry();
+  std::vector<TableChange> record = {metadata_.cursors().Encode({.reset = std::move(reset)})};
+  if (is_undoable) record.push_back(metadata_.recoveries().Adding(undo));
+  RMQ_TRY(change.Commit(ctx, std::move(record)));
   return WithUndoId(request.OkWithJson(body), undo.id);
 }
 
