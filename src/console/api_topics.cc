@@ -39,12 +39,10 @@ int64_t QueueCount(const TopicState& topic) {
 std::optional<double> RetentionHours(const TopicState& topic) {
   std::optional<double> shortest;
   for (const TopicState::Part& part : topic.parts) {
-    const auto hours = part.broker->Number("fileReservedTime");
-    if (hours.has_value()) shortest = std::min(shortest.value_or(*hours), *hours);
-    if (!part.row->attributes.has_value()) continue;
     const std::chrono::duration<double, std::chrono::hours::period> own =
-        wire::ReserveTimeOf(*part.row->attributes);
-    if (own.count() > 0) shortest = std::min(shortest.value_or(own.count()), own.count());
+        wire::ReserveTimeOf(part.row->attributes.value_or({}));
+    const auto hours = own.count() > 0 ? own.count() : part.broker->Number("fileReservedTime");
+    if (hours.has_value()) shortest = std::min(shortest.value_or(*hours), *hours);
   }
   return shortest;
 }

@@ -199,10 +199,13 @@ export default {
     "DLedger 组的成员将改变，未列出的成员会被移除。",
   "Its next start opens a damaged store without the acknowledged messages that are missing.":
     "下次启动时它会打开损坏的存储，并放弃其中缺失的已确认消息。",
-  "Messages older than this many hours will be deleted, also unread ones.":
-    "超过该小时数的消息将被删除，未读的也不例外。",
-  "Once the disk is this full, messages are deleted before their time, also unread ones.":
-    "磁盘使用率达到该值后消息会被提前删除，未读的也不例外。",
+  "Messages older than this many hours will be deleted, unless they are kept as unread.":
+    "超过该小时数的消息将被删除，因未读而保留的除外。",
+  "Unread messages and dead letters will be deleted when they expire.":
+    "未读的消息和死信将在过期时被删除。",
+  "A nearly full disk will lose unread messages.": "磁盘将满时会丢失未读的消息。",
+  "Once the disk is this full, consumed messages are deleted before their time.":
+    "磁盘使用率达到该值后，已消费的消息会被提前删除。",
   "Once the disk is this full, all sends are refused.":
     "磁盘使用率达到该值后，所有发送都会被拒绝。",
   "Producers can no longer send to it, and consumers can no longer read from it.":

@@ -40,8 +40,12 @@ export default {
     "创建目录的副本组的 brokerName；目录在整个集群中共享用户、消费组和主题。留空则本副本组不使用目录。",
   "A client that sends no heartbeat for this long is removed from its producer groups and consumer groups.":
     "客户端这么久未发心跳，就会被移出其生产者组和消费组。",
-  "Allows deleting files that have not expired, above diskSpaceCleanForciblyRatio.":
-    "超过 diskSpaceCleanForciblyRatio 时，允许删除未过期的文件。",
+  "Deletes unread messages, too, above diskSpaceCleanForciblyRatio.":
+    "超过 diskSpaceCleanForciblyRatio 时，也删除未读的消息。",
+  "Keeps dead letters, and the messages that a consumer group has not consumed, after their CommitLog file has expired.":
+    "CommitLog 文件过期后，仍保留死信以及消费者组尚未消费的消息。",
+  "The consumer groups for which no messages are kept, separated by commas. A name may end with *.":
+    "不为其保留消息的消费者组，以逗号分隔。名称可以以 * 结尾。",
   "How often the broker looks for files to delete, and for messages that are older than the reserve.time of their topic.":
     "Broker 多久查找一次要删除的文件，以及超过其主题 reserve.time 的消息。",
   "Lets clients send to and consume from the topic that has the cluster's name.":
@@ -72,12 +76,11 @@ export default {
     "一天中删除过期文件的钟点（本地时间），例如 04;16。",
   "Disables a consumer group that lags by more than consumerFallbehindThreshold, until an operator enables it again.":
     "禁用堆积超过 consumerFallbehindThreshold 的消费组，直到运维人员重新启用。",
-  "Above this disk use, expired files are deleted at any hour. The broker limits the value to the range of 10 to 95.":
-    "磁盘使用率超过此值时，任何钟点都会删除过期文件。该值被限制在 10 到 95 之间。",
-  "Above this disk use, the oldest files are deleted even if they have not expired. The broker limits the value to the range of 30 to 85.":
-    "磁盘使用率超过此值时，最旧的文件即使未过期也会被删除。该值被限制在 30 到 85 之间。",
-  "Above this disk use, sends are refused. The broker limits the value to the range of 35 to 90.":
-    "磁盘使用率超过此值时拒绝发送。该值被限制在 35 到 90 之间。",
+  "Above this disk use, expired files are deleted at any hour.":
+    "磁盘使用率超过此值时，任何钟点都会删除过期文件。",
+  "Above this disk use, the oldest consumed messages are deleted before they expire. 100 turns that off.":
+    "磁盘使用率超过此值时，最旧的已消费消息会在过期前被删除。设为 100 则关闭此行为。",
+  "Above this disk use, sends are refused.": "磁盘使用率超过此值时拒绝发送。",
   "Lets a SYNC_MASTER acknowledge with fewer copies while slaves are out of sync, down to minInSyncReplicas.":
     "从节点不同步时，允许 SYNC_MASTER 以更少的副本确认，最少为 minInSyncReplicas。",
   "Exports the metrics of connected producers and consumers.": "导出已连接的生产者和消费者的指标。",
@@ -110,8 +113,8 @@ export default {
     "给每条存储的消息加上 Apache 的校验和，作为消费者可见的属性。",
   "Treats every address of a host name in namesrvAddr as a NameServer. The names are looked up every 120 s.":
     "把 namesrvAddr 中主机名的每个地址都当作 NameServer。每 120 秒解析一次。",
-  "A CommitLog file expires when its newest message is this old, whether consumed or not.":
-    "CommitLog 文件中最新的消息达到这个时长后，文件即过期，无论是否已被消费。",
+  "A CommitLog file expires when its newest message is this old.":
+    "CommitLog 文件中最新的消息达到这个时长后，文件即过期。",
   "How often a checkpoint syncs the ConsumeQueues and the index. Recovery after a crash starts at the last checkpoint.":
     "检查点多久把 ConsumeQueue 和索引刷盘一次。崩溃恢复从最后一个检查点开始。",
   "How often changed consumer offsets are written to their file, if the tables are small.":
