@@ -81,10 +81,11 @@ def test_consumers_begin_where_they_ask_to(group: Group, instances: Instances, k
     instances.await_numbers("the new messages", new)
     await_commits(instances, master, 30)
     instances.read()
+    last = early + late + new if age == "young" else new
     assert {name: sorted(instances.consumed(name)) for name in instances.events} == {
         "push_first": early + late + new, "lite_first": early + late + new,
         "push_time": late + new, "lite_time": late + new,
-        "push_last": early + late + new if age == "young" else new, "lite_last": new}
+        "push_last": last, "lite_last": last}
 
 
 @pytest.mark.seconds(30)

@@ -177,10 +177,11 @@ std::optional<ConsumerPositions::Move> ConsumerPositions::FixStart(const QueueRe
                                                                    const Cursor& cursor,
                                                                    QueueOffset from) {
   const QueueOffset subscribed{cursor.offset()};
-  const QueueOffset start = std::min(from, std::max(subscribed, MinOf(reader)));
+  const QueueOffset last = StartAtLast(self_.config, MinOf(reader), subscribed);
+  const bool chose_last = cursor.notes().has_asked_for_end && from >= subscribed;
+  const QueueOffset start = std::min(from, std::max(chose_last ? last : subscribed, MinOf(reader)));
   // Any other reader may be a tool, or have unfinished messages before `from`.
-  const bool is_at_young_start =
-      from.value == 0 && StartAtLast(self_.config, MinOf(reader), subscribed) == from;
+  const bool is_at_young_start = from.value == 0 && last == from;
   if (from.value < 0 || (!cursor.notes().is_told && !is_at_young_start)) return std::nullopt;
   cursors_.Commit(reader.group, reader.topic, reader.queue_id, start, Cursor::State::kStarted);
   RMQ_SOMETIMES("broker: a new consumer goes back to its subscription", start < from);

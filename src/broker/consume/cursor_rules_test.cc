@@ -138,6 +138,17 @@ SIM_TEST(NewConsumerGroup, ThatChoosesTheEndBeginsAtItsSubscription) {
   EXPECT_THAT(BodiesOf(desk.PullAt(Number(moved, "nextBeginOffset"))), ElementsAre("after"));
 }
 
+// CURSOR-4: Java's lite pull consumer sends its first heartbeat a second after start() returns.
+SIM_TEST(NewConsumerGroup, ThatAsksForTheEndOfAYoungQueueBeginsAtItsFirstMessage) {
+  CursorDesk desk(ctx, sim, {});
+  desk.Put("before");
+  desk.Join(wire::ConsumeType::kActively);
+  EXPECT_EQ(desk.Start(), -1);
+  desk.Ask(RawRequest(RequestCode::kGetMaxOffset, {{"topic", "T"}, {"queueId", "0"}}));
+  EXPECT_EQ(desk.MovedFrom(desk.client, 1), 0);
+  EXPECT_THAT(BodiesOf(desk.PullAt(0)), ElementsAre("before"));
+}
+
 // CURSOR-4.
 SIM_TEST(NewConsumerGroup, ThatPopsBeginsAtItsTime) {
   CursorDesk desk(ctx, sim, {});

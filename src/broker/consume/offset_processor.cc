@@ -22,6 +22,17 @@ namespace {
 
 constexpr seconds kQueueReadTimeout{3};  // clients wait 5 s
 
+// CURSOR-4. This request is the only sign that a pull consumer begins at the last offset.
+void NoteQuestionForEnd(Metadata& metadata, const Request& request,
+                        const wire::GetMaxOffsetRequestHeader& header) {
+  for (const auto& [group, queues] : metadata.cursors().OfTopic(header.topic)) {
+    const Cursor* cursor = metadata.cursors().Find(group, header.topic, header.queue_id);
+    if (cursor == nullptr || !cursor->notes().is_told) continue;
+    if (metadata.clients().FindMemberOver(group, request.connection()->id()) == nullptr) continue;
+    cursor->notes().has_asked_for_end = true;
+  }
+}
+
 Answer RefuseAsNewGroup(const Request& request) {
   RMQ_REACHED("broker: a group has no offset to begin with");
   return request.Refuse(ResponseCode::kQueryNotFound,
@@ -79,6 +90,8 @@ Answer OffsetProcessor::AnswerOffset(const Request& request,
   if ((member == nullptr || cursor == nullptr) && is_young) return answer(0);
   if (cursor == nullptr) return RefuseAsNewGroup(request);
   cursor->notes().is_told = true;
+  cursor->notes().has_asked_for_end = false;
+
   if (member != nullptr) first_pulls_.NoteServed(reader);
   return wants_last ? answer(start.at.value) : RefuseAsNewGroup(request);
 }
@@ -137,6 +150,7 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
 Answer OffsetProcessor::GetMaxOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetMaxOffsetRequestHeader>());
   first_pulls_.NoteSeek(request.connection()->peer().ip, header.topic, header.queue_id);
+  NoteQuestionForEnd(metadata_, request, header);
   if (store::IsAllCommitted(store_) &&
       !RMQ_BUGGIFY("broker: the end of a queue is found in a fiber")) {
     const QueueOffset max = store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{});

@@ -100,7 +100,8 @@ class Cursor {
   // What a broker keeps in memory about the cursor's readers. No record has it.
   struct Notes {
     Tick reset_until;
-    bool is_told = false;  // A member has learnt that the cursor is provisional or reset.
+    bool is_told = false;            // A member has learnt that the cursor is provisional or reset.
+    bool has_asked_for_end = false;  // A member has done so after it was told.
   };
   // The largest times of the leases that changes have brought.
   struct LatestLease {
