@@ -155,6 +155,22 @@ SIM_TEST(DifferingMembers, AMemberThatIsAheadGoesBackForAFilterWithoutAShare) {
   EXPECT_THAT(desk.fresh.Pull(), testing::Contains("B1"));
 }
 
+// MEMBERS-8.
+SIM_TEST(DifferingMembers, NewMessagesDoNotWaitForASetThatANewMasterHasNotHeardOf) {
+  Rollout desk(ctx, sim);
+  desk.old.Pull();
+  desk.fresh.Pull();
+  desk.PutAll({"A0"});
+  const bool is_old_first = !desk.old.Pull().empty();
+  desk.Restart();
+  TestMember& second = is_old_first ? desk.fresh : desk.old;
+  second.Subscribe(is_old_first ? "A || B" : "A");
+  second.TakeQueue();
+  second.Pull();
+  desk.PutAll({"A1"});
+  EXPECT_THAT(second.Pull(), ElementsAre("A1"));
+}
+
 // MEMBERS-6.
 SIM_TEST(DifferingMembers, DivideTheQueuesAmongThoseWithTheSameFilters) {
   Rollout desk(ctx, sim);

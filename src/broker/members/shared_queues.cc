@@ -220,7 +220,7 @@ std::vector<int64_t> SharedQueues::WantedOrder(const Queue& queue, const Shares&
   }
   if (!attended_since.has_value()) attended_since = self_.runtime.clock().Now();
   std::erase_if(order, is(Presence::kEnded));
-  const auto away = std::ranges::stable_partition(order, std::not_fn(is(Presence::kAway)));
+  const auto away = std::ranges::stable_partition(order, is(Presence::kPresent));
   const std::ranges::subrange here(order.begin(), away.begin());
   const auto is_reading = [&](int64_t set) { return SightingOf(queue, set).has_read; };
   if (shares.turns.size() < kMostTurnsForLoad && std::ranges::all_of(here, is_reading)) {
