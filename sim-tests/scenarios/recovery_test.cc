@@ -209,8 +209,8 @@ SIM_TEST(SavedRecovery, DeliversEachWaitingMessageOnceAndAtItsTime) {
                                         "delayed", "timed"));
 }
 
-// RECOVER-11, RECOVER-12.
-SIM_TEST(SavedRecovery, DeliversDeadLettersAndLeavesOutRetriesOfMessagesInTheLog) {
+// RECOVER-11, RECOVER-12. A consumer that outlives the cut does not go back to the original.
+SIM_TEST(SavedRecovery, DeliversDeadLettersAndRetriesOfMessagesInTheLog) {
   CutPair pair(ctx, sim);
   pair.Put("retried");
   pair.Put("dead");
@@ -222,7 +222,7 @@ SIM_TEST(SavedRecovery, DeliversDeadLettersAndLeavesOutRetriesOfMessagesInTheLog
   pair.Cut();
   pair.Recover();
   pair.SleepFor(seconds(3));
-  EXPECT_THAT(pair.Read(1, "%RETRY%billing"), IsEmpty());
+  EXPECT_THAT(pair.Read(1, "%RETRY%billing"), ElementsAre("retried"));
   EXPECT_THAT(pair.Read(1, "%DLQ%billing"), ElementsAre("dead"));
 }
 

@@ -129,19 +129,14 @@ Result<bool> SavedRecovery::IsSettledByLog(Context& ctx, const SavedRecords& sav
     RMQ_TRY(const bool has_original, FollowOriginal(ctx, record));
     if (has_original) return true;
   }
+  if (RecalledBy(record).empty() || DueTimeOf(record) > parts().self.now()) return false;
   const std::string_view key = SavedProperty(record, wire::kPropertyUniqKey);
-  if (!RecalledBy(record).empty()) {
-    if (DueTimeOf(record) > parts().self.now()) return false;
-    RMQ_TRY(const bool was_delivered, LogHasKey(ctx, RealTopicOf(record), key));
-    if (was_delivered) {
-      RMQ_TRY(Note(ctx, fmt::format("Message {} of topic {} had been recalled, and was delivered.",
-                                    key, RealTopicOf(record))));
-    }
-    return true;
+  RMQ_TRY(const bool was_delivered, LogHasKey(ctx, RealTopicOf(record), key));
+  if (was_delivered) {
+    RMQ_TRY(Note(ctx, fmt::format("Message {} of topic {} had been recalled, and was delivered.",
+                                  key, RealTopicOf(record))));
   }
-  // The group's offset was cut with the retry, so the group gets the original again.
-  if (record.reconsume_times == 0 || !wire::IsRetryTopic(DestinationOf(record))) return false;
-  return LogHasKey(ctx, SavedProperty(record, wire::kPropertyRetryTopic), key);
+  return true;
 }
 
 // False: `record` must be delivered, because the log does not have the waiting message from which
