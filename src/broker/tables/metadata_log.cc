@@ -240,6 +240,8 @@ Result<bool> MetadataLog::ApplySome(Context& ctx) {
                                                        .from = from,
                                                        .max_bytes = kLargestChange}));
   if (generation != cursor_generation_) return true;
+  // A cut of the log may have taken the record during the read.
+  if (got.messages.empty() && from >= std::min(got.max, queue_end())) return false;
   if (got.messages.empty()) SkipTo(std::max(got.next_begin, from + 1));
   for (const Bytes& bytes : got.messages) {
     RMQ_TRY(const wire::StoredMessage record, wire::DecodeStoredMessage(bytes.view()));
