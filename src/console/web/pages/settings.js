@@ -40,11 +40,14 @@ function range({ type, min, max }) {
 
 // The translations of the meanings are large, so the page does not wait for them.
 let meanings = {};
-if (language === "zh")
-  import("../zh_meanings.js").then((file) => {
+let meaningsLoading;
+function loadMeanings() {
+  if (language !== "zh") return;
+  meaningsLoading ??= import("../zh_meanings.js").then((file) => {
     meanings = file.default;
     redraw();
   }, reportError);
+}
 
 // Servers explain their keys in English, and Apache's not at all.
 function explanation({ meaning, unsupported }) {
@@ -192,6 +195,7 @@ async function keysOf(kind) {
     ask(["config", kind]),
     ask(["config", kind], { server }),
   ]);
+  loadMeanings();
   const draft = (drafts[[kind, server]] ??= {});
   const toAll = !server && all.servers.length + all.missing.length > 1;
   const edits = Object.keys(draft).length;
