@@ -44,7 +44,7 @@ void Retention::Run(Context& ctx) {
   }
 }
 
-// RETAIN-4. Only a disk that lacks room for the log's next file is looked at without a pause.
+// RETAIN-4. Only a disk that needs room for the log's next file is looked at without a pause.
 Result<void> Retention::AwaitLook(Context& ctx) {
   const RetentionOptions& options = state_.retention;
   while (options.interval.count() == 0) RMQ_TRY(state_.retention_wanted.Wait(ctx));
@@ -52,7 +52,7 @@ Result<void> Retention::AwaitLook(Context& ctx) {
   Tick due = by_hand_ ? earliest : ctx.Now() + (looked_ ? options.interval : kFirstLook);
   while (ctx.Now() < due) {
     if (std::exchange(state_.next_file_is_due, false)) {
-      if (state_.disk.Measure(ctx).has_value() && state_.disk.Plan().is_short) break;
+      if (state_.disk.Measure(ctx).has_value() && state_.disk.Plan().wants_expired) break;
       state_.log_cleaned.NotifyAll();
       continue;
     }
@@ -190,8 +190,16 @@ Result<void> Retention::Choose(Context& ctx, Deletion reason) {
 // KEPT-10. Deletes the oldest log file, or by force the oldest extract. False: it can't yet.
 Result<bool> Retention::FreeOldest(Context& ctx, Deletion reason) {
   const CommitLogOffset oldest = state_.log->min_offset();
-  RMQ_TRY(const bool promised, IsPromised(ctx, oldest + state_.log->file_size()));
-  if (!promised) return false;
+  const auto pin = [&](const Error& why) {
+    RMQ_REACHED("store: a log file stays since its kept messages can't be extracted");
+    unextracted_ = {.from = oldest, .holder = Pin::Holder::kKept, .name = why.message()};
+    return false;
+  };
+  const Result<bool> promised = IsPromised(ctx, oldest + state_.log->file_size());
+  // A disk without room for a checkpoint has none for an extract.
+  const bool lacks_room = !promised.has_value() && promised.error().code() == ErrorCode::kNoSpace;
+  if (lacks_room && reason != Deletion::kEarly) return pin(promised.error());
+  if (!promised.value_or(false)) return promised;
   const size_t chosen_count = state_.extracts.choice().files.size();
   Result<void> kept = Choose(ctx, reason);
   if (oldest != state_.log->min_offset()) return false;
@@ -212,9 +220,7 @@ Result<bool> Retention::FreeOldest(Context& ctx, Deletion reason) {
     return removed;
   }
   RMQ_TRY(ctx.Check());
-  RMQ_REACHED("store: a log file stays since its kept messages can't be extracted");
-  unextracted_ = {.from = oldest, .holder = Pin::Holder::kKept, .name = kept.error().message()};
-  return false;
+  return pin(kept.error());
 }
 
 Result<bool> Retention::RemoveOldest(Context& ctx, Deletion reason) {
