@@ -15,6 +15,7 @@ namespace rmq::broker {
 namespace {
 
 constexpr seconds kChoiceTimeout{10};
+constexpr milliseconds kRefusingPause{1000};  // between reviews while a topic is refused
 constexpr size_t kLightQueuesChosenAtOnce = 100;
 // The most JSON for one queue without its topic's name, and for one file.
 constexpr size_t kKeptQueueJsonSize = 100;
@@ -228,7 +229,11 @@ Result<void> KeptMessages::Choose(Context& ctx, store::DeletionCause cause) {
 
 void KeptMessages::Run(Context& ctx) {
   const BrokerConfig& config = metadata_.config();
-  while (ctx.SleepFor(milliseconds(config.clean_resource_interval_ms)).has_value()) {
+  const auto pause = [&] {
+    const milliseconds usual(config.clean_resource_interval_ms);
+    return metadata_.stored_bytes().refusals().empty() ? usual : std::min(usual, kRefusingPause);
+  };
+  while (ctx.SleepFor(pause()).has_value()) {
     if (!metadata_.log().is_master()) continue;
     Result<void> reviewed = ReviewRefusals(ctx);
     if (const auto queues = ReviewQueues(ctx); !queues.has_value()) reviewed = queues;
@@ -297,7 +302,8 @@ Result<int64_t> KeptMessages::EstimateBytes(Context& ctx, const store::QueueInfo
 
 // KEPT-5. A lite topic's messages are counted with those of its parent.
 Result<void> KeptMessages::ReviewRefusals(Context& ctx) {
-  const store::DiskUse& disk = store_.log().disk();
+  store::DiskUse& disk = store_.log().disk();
+  if (!metadata_.stored_bytes().refusals().empty()) RMQ_TRY(disk.Measure(ctx));
   const int64_t room = disk.Plan().room_to_keep;
   std::map<std::string, int64_t> bytes;
   std::map<std::string, std::pair<int64_t, std::string>> holders;  // of each topic's largest queue
