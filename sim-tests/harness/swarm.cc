@@ -117,6 +117,9 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
                          : expires    ? -1
                                       : Pick(draws, "knob: checks", {-1, 2, 3});
   if (checks >= 0) servers.broker_keys.emplace_back("transactionCheckMax", fmt::to_string(checks));
+  const bool keeps_unread =
+      !expires || draws.Draw("knob: unread messages expire", sim::kNoObject, 4) != 1;
+  if (!keeps_unread) servers.broker_keys.emplace_back("keepUnreadMessages", "false");
   // SWARM-20.
   const uint64_t age =
       twin == Twin::kNone && !has_mistakes ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
@@ -163,7 +166,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   }
   if (twin == Twin::kNone && !is_strict) {
     cluster.RotFiles();
-    if (expires) oracle.LetMessagesExpire();  // SWARM-15.
+    if (expires) oracle.LetMessagesExpire(keeps_unread);  // SWARM-15.
     phases.AddAdministration();
   }
   if (std::ranges::any_of(workload.plan().groups, &GroupPlan::uses_sql) && !has_mistakes &&

@@ -9,8 +9,8 @@ rmq_test(NAME scenarios_test SHARDS 8
   UNIT
     bad_disk_test.cc closed_group_test.cc controller_mode_test.cc defaults_test.cc
     dledger_members_test.cc dledger_test.cc
-    failover_test.cc forwarding_test.cc frequent_elections_test.cc group_care_test.cc large_tables_test.cc
-    log_repair_test.cc
+    failover_test.cc forwarding_test.cc frequent_elections_test.cc group_care_test.cc
+    kept_messages_test.cc large_tables_test.cc log_repair_test.cc
     master_slave_test.cc replica_sweep_test.cc replicated_metadata_test.cc restore_test.cc
     rollout_test.cc sites_test.cc small_disk_test.cc versions_test.cc
   UNIT

@@ -9,11 +9,14 @@ namespace {
 using testing::HasSubstr;
 using wire::ResponseCode;
 
-constexpr uint64_t kRoomyDisk = uint64_t{1} << 40;
+// On a much larger disk, other programs' files do not count at these percentages.
+constexpr uint64_t kRoomyDisk = uint64_t{1} << 36;
 
 // Other users of the disk leave so many percent to the broker.
 void LeaveFree(ReplicaScenario& three, int member, uint64_t percent) {
-  three.group().machine(member).disk().SetQuota(kRoomyDisk / 100 * percent);
+  sim::Disk& disk = three.group().machine(member).disk();
+  disk.SetCapacity(kRoomyDisk);
+  disk.SetQuota(kRoomyDisk / 100 * percent);
 }
 
 bool HasFirstLogFile(ReplicaScenario& three, int member) {
@@ -22,7 +25,8 @@ bool HasFirstLogFile(ReplicaScenario& three, int member) {
 
 // DLEDGER-18, DLEDGER-19. The preferred leader also restarts while its disk is full.
 SIM_TEST_SEEDS(BadDisk, ALeaderHandsOverAndDeletesNothingEarly, 3) {
-  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n0"}}});
+  ReplicaScenario three(
+      ctx, sim, {.keys = {{"preferredLeaderId", "n0"}, {"cleanFileForciblyEnable", "true"}}});
   three.Begin();
   three.SleepFor(seconds(15));
   std::vector<std::string> acked = three.SendMany(0, "unread", 300);
@@ -53,7 +57,7 @@ SIM_TEST_SEEDS(BadDisk, ALeaderHandsOverAndDeletesNothingEarly, 3) {
 
 // DLEDGER-19, RETAIN-5.
 SIM_TEST(BadDisk, DisksThatFillAlikeKeepTheirLeaderAndDeleteEarly) {
-  ReplicaScenario three(ctx, sim, {});
+  ReplicaScenario three(ctx, sim, {.keys = {{"cleanFileForciblyEnable", "true"}}});
   const int leader = three.Begin();
   three.SendMany(leader, "m", 300);
   const int64_t term = three.group().NoteOf(leader).term;
@@ -81,7 +85,7 @@ SIM_TEST(BadDisk, ALeaderRefusesAtOnceWhenAllDisksFillTogether) {
 
 // DLEDGER-19.
 SIM_TEST(BadDisk, AFollowerDeletesEarlyOnceTheMajorityNeedsIt) {
-  ReplicaScenario three(ctx, sim, {});
+  ReplicaScenario three(ctx, sim, {.keys = {{"cleanFileForciblyEnable", "true"}}});
   const int leader = three.Begin();
   const int full = (leader + 1) % 3;
   three.SendMany(leader, "m", 300);

@@ -361,22 +361,23 @@ SIM_TEST(ClusterFile, TheListCommandsTakeAnExportOfMetadataWithTheQueuesOfOneBro
   EXPECT_THAT(wrong.err, HasSubstr("nor an export with a subscriptionGroupTable"));
 }
 
-// CLUSTER-FILE-2. Whether seven days are too long depends on a setting of each broker.
+// CLUSTER-FILE-2. Only a broker knows the longest expiration.
 SIM_TEST(ClusterFile, TheBrokersCheckTheTopicsBeforeAnythingChanges) {
   FileDesk desk(ctx, sim);
-  desk.Ok("updateBrokerConfig -k fileReservedTime -v 200 -b " + desk.cluster().broker_address(0));
-  desk.Save("week.yaml", R"(topics:
+  desk.Save("long.yaml", R"(topics:
   - name: accounts
-  - name: orders
+  - name: sessions
     attributes:
-      reserve.time: 7d
+      lite.topic.expiration: 999999
+      message.type: LITE
 )");
   const std::string before = desk.Export();
   for (const std::string flag : {" --preview", ""}) {
-    const MqadminRun run = desk.Run("applyCluster -c sim -f /files/week.yaml" + flag);
+    const MqadminRun run = desk.Run("applyCluster -c sim -f /files/long.yaml" + flag);
     EXPECT_EQ(run.code, 2);
-    EXPECT_THAT(run.err, testing::AllOf(HasSubstr("/files/week.yaml:5: reserve.time: broker-b: "),
-                                        HasSubstr("fileReservedTime of 72 hours")));
+    EXPECT_THAT(run.err,
+                testing::AllOf(HasSubstr("/files/long.yaml:5: lite.topic.expiration: broker-"),
+                               HasSubstr("must be -1 to")));
     EXPECT_EQ(desk.Export(), before);
   }
 }

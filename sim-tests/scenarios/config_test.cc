@@ -69,6 +69,8 @@ void AddTexts(const ConfigKey& key, HotKey& hot) {
   } else if (key.name == "pullRateLimits") {
     hot.legal = {"", "User:*=1", "Group:other=1; topic:* = 2147483647"};
     hot.illegal = {"5", "Group:a", "Group:a=0", "Cluster:a=1"};
+  } else if (key.name == "keepUnreadExceptGroups") {
+    hot.legal = {"", "*", "pod-*, billing"};
   } else if (key.name == "regionId") {
     hot.legal = {"", "r", "a region = with anything\\"};
   } else {

@@ -17,7 +17,7 @@ ClusterOptions OneBroker(const sim::Simulation& sim) {
           .brokers = 1,
           .sync_flush = sim.seed() % 2 == 0,
           // Nothing expires, so nothing may go.
-          .broker_keys = {{"cleanFileForciblyEnable", "false"}}};
+          .broker_keys = {{"diskSpaceCleanForciblyRatio", "100"}}};
 }
 
 // What somebody is told who sends now, and is refused.
@@ -68,7 +68,7 @@ SIM_TEST_SEEDS(DeviceScenario, ADiskWithoutSpaceIsNamedAndWritableAgainWithoutAR
   town.SleepFor(seconds(10));
   const size_t acked = senders.acked().size();
   EXPECT_GT(acked, 100U);
-  EXPECT_THAT(Refusal(town, "refused"), HasSubstr("disk is full"));
+  EXPECT_THAT(Refusal(town, "refused"), testing::ContainsRegex("disk is (nearly )?full"));
   town.SleepFor(seconds(10));
   EXPECT_EQ(senders.acked().size(), acked);
   EXPECT_THAT(town.CheckContents(), IsEmpty());

@@ -26,7 +26,8 @@ constexpr size_t kPadding = 800;
 KeyValues Keys() {
   return {{"hotTailSize", "0"},
           {"flushIntervalConsumeQueue", "100"},
-          {"cleanResourceInterval", "1000"}};
+          {"cleanResourceInterval", "1000"},
+          {"cleanFileForciblyEnable", "true"}};
 }
 
 std::map<std::string, std::string> RuntimeInfo(Scenario& town) {

@@ -26,7 +26,7 @@ std::string Padded(std::string body, size_t size) {
   return body;
 }
 
-// SPACE-1, SPACE-6. The seed chooses three to eight files.
+// SPACE-1, SPACE-6. The seed chooses three to eight files. A consumer keeps up.
 void ExpectToTakeTwiceItsSize(Context& ctx, sim::Simulation& sim, GroupMode mode, int size) {
   const uint64_t capacity = (3 + (sim.seed() % 6)) * kLogFileBytes;
   ReplicaScenario group(ctx, sim,
@@ -40,6 +40,9 @@ void ExpectToTakeTwiceItsSize(Context& ctx, sim::Simulation& sim, GroupMode mode
   const std::string body = Padded("m", 50'000);
   for (uint64_t sent = 0; sent < 2 * capacity; sent += body.size()) {
     ASSERT_EQ(group.Send(master, body), ResponseCode::kSuccess) << sent;
+    if (sent == 0) group.Pull(master, 0, ReplicaScenario::kTopic, "billing");
+    ASSERT_EQ(group.Commit(master, static_cast<int64_t>(sent / body.size()) + 1),
+              ResponseCode::kSuccess);
     group.SleepFor(milliseconds(20));
   }
   EXPECT_EQ(group.group().NoteOf(master).term, term);
@@ -60,8 +63,7 @@ SIM_TEST_SEEDS(SmallDisk, ThreeReplicasTakeTwiceTheirSize, 6) {
 
 // SPACE-4, SPACE-5, SPACE-10.
 void ExpectToDeliverOnFullDisks(Context& ctx, sim::Simulation& sim, GroupMode mode, int size) {
-  ReplicaScenario group(
-      ctx, sim, {.mode = mode, .size = size, .keys = {{"cleanFileForciblyEnable", "false"}}});
+  ReplicaScenario group(ctx, sim, {.mode = mode, .size = size});
   const int master = group.Begin();
   ASSERT_EQ(group.Send(master, "timer", OneProperty("TIMER_DELAY_SEC", "90")),
             ResponseCode::kSuccess);
@@ -100,7 +102,7 @@ SIM_TEST(SmallDisk, ThreeFullReplicasDeliverATimer) {
 
 // SPACE-8.
 SIM_TEST_SEEDS(SmallDisk, ALeaderRefusesAndStaysWhileItsFollowersAreFull, 3) {
-  ReplicaScenario three(ctx, sim, {.keys = {{"cleanFileForciblyEnable", "false"}}});
+  ReplicaScenario three(ctx, sim, {});
   const int leader = three.Begin();
   three.SendMany(leader, "m", 300);
   const int64_t term = three.group().NoteOf(leader).term;
@@ -143,7 +145,9 @@ SIM_TEST_SEEDS(SmallDisk, AFullFollowerForwardsAndItsLeaderNamesItsDisk, 3) {
 
 // SPACE-2, SPACE-7.
 SIM_TEST(SmallDisk, AFullSlaveDeletesAndCatchesUpOnceItsMasterDeletesEarly) {
-  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kController, .size = 2});
+  ReplicaScenario pair(
+      ctx, sim,
+      {.mode = GroupMode::kController, .size = 2, .keys = {{"cleanFileForciblyEnable", "true"}}});
   const int master = pair.Begin();
   for (int i = 0; i < 600; ++i) pair.Send(master, Padded("m", 2000));
   pair.SleepFor(seconds(70));
@@ -163,7 +167,9 @@ SIM_TEST(SmallDisk, AFullSlaveDeletesAndCatchesUpOnceItsMasterDeletesEarly) {
 
 // RETAIN-7, SPACE-2.
 SIM_TEST(SmallDisk, ASlaveDoesNotReportTheUnreadMessagesThatItsMasterHasDeleted) {
-  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
+  ReplicaScenario pair(
+      ctx, sim,
+      {.mode = GroupMode::kSyncMaster, .size = 2, .keys = {{"cleanFileForciblyEnable", "true"}}});
   const int master = pair.Begin();
   const auto status_row = [&](int member, const std::string& key) {
     const auto info = pair.Ask(member, wire::MakeRequest(wire::RequestCode::kGetBrokerRuntimeInfo));

@@ -31,7 +31,7 @@ KeyValues FixedKeys() {
   return {{"brokerClusterName", kServedClusterName},
           {"mappedFileSizeCommitLog", fmt::to_string(16 << 20)},
           {"fileReservedTime", fmt::to_string(kForEver.count())},
-          {"cleanFileForciblyEnable", "false"},
+          {"diskSpaceCleanForciblyRatio", "100"},
           {"maxHashSlotNum", "10000"},
           {"maxIndexNum", "200000"}};
 }

@@ -167,7 +167,8 @@ SIM_TEST(BrokerRetention, RefusesWithAReasonAndTakesTheFirstMessageAfterSpaceWas
   const RemotingCommand refused = client.Ask(broker, SendRequest(Message(20)));
   EXPECT_EQ(refused.response_code(), ResponseCode::kServiceNotAvailable);
   EXPECT_THAT(refused.remark, HasSubstr("service not available now"));
-  EXPECT_THAT(refused.remark, HasSubstr("the broker's disk is full: /store/commitlog: 9"));
+  EXPECT_THAT(refused.remark,
+              testing::ContainsRegex("the broker's disk is full: /store/commitlog: (9.|100) %"));
   EXPECT_EQ(RuntimeInfo(client, broker)["diskFull"], "true");
   broker.disk().SetUsedPercent(50);
   Fill(client, broker, 20, 22);

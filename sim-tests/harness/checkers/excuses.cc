@@ -57,7 +57,7 @@ constexpr auto kExcuses = std::to_array<Excuse>({
      }},
     {"the log file has expired", kMessageIsGone,
      [](const Oracle& oracle, const Subject& subject) {
-       return oracle.HasExpired(subject.record, subject.topic);
+       return oracle.HasExpired(subject.record, subject.topic) && !oracle.WasHeld(subject);
      },
      kReportedRemoval},
     {"a purge or the reserve.time has raised its queue's minimum past it", kMessageIsGone,

@@ -76,6 +76,8 @@ void Finder::FindAllWays(Context& ctx, client::ClientInstance& client, client::P
   if (!read.has_value()) return;  // Whoever reads all queues reports it.
   const client::MessageExt& message = **read;
   if (IsOnlyInMemory(message)) return;
+  // A kept message goes as soon as its consumer groups have read it.
+  if (oracle_.keeps_unread() && oracle_.HasExpired(IdOf(message.body), queue.topic)) return;
   client::MessageQuery by_key{.key = IdOf(message.body)};
   client::MessageQuery by_id{.key = message.msg_id, .uniq_key = true};
   // The index can't say when a message came whose time is before that of its predecessors.

@@ -7,11 +7,13 @@
 #include <ranges>
 
 #include "base/text.h"
+#include "broker/tables/cursor_records.h"
 #include "harness/cluster/users.h"
 #include "harness/trace_relay.h"
 #include "runtime/log_event.h"
 #include "sim/machine.h"
 #include "store/files/file_name.h"
+#include "wire/json_file.h"
 #include "wire/light_queues.h"
 
 namespace rmq::simtest {
@@ -118,6 +120,7 @@ constexpr auto kCausesOfMarks = std::to_array<CausesOfMark>({
     {"store: a copy of a log begins behind offset 0", kRetention},
     {"store: a copy gets a queue whose messages have all expired", kRetention},
     {"store: a copied queue begins anew", kRetention},
+    {"ha: an extract is copied from another member", kRetention},
     // A full disk may have refused the note of a deletion before the member restarted.
     {"store: a topic was deleted on one replica alone", kLaterTerm | kFailover | kFailedDisk},
 });
@@ -181,6 +184,23 @@ bool LogAuditor::HasReportedLoss(int broker, Tick since) const {
   return last != loss_reported_at_.end() && last->second >= since;
 }
 
+// ORACLE-26. A commit that a member has saved counts for the files that it deletes after this one.
+void LogAuditor::NoteHolds(int node) {
+  const std::string saved = cluster_->broker_machine(node)
+                                .disk()
+                                .ReadFile("store/config/consumerOffset.json")
+                                .value_or("");
+  const auto state = wire::FromJsonFile<broker::OffsetsState>(saved);
+  if (!state.has_value()) return;
+  broker::OffsetTable committed = state->offset_table;
+  for (const auto& entries : {state->started, state->unlogged}) {
+    for (const auto& entry : entries.value_or({})) committed[entry.key].erase(entry.queue_id);
+  }
+  for (const auto& [key, offsets] : committed) {
+    if (!offsets.empty()) oracle_.NoteHold(Cluster::BrokerName(cluster_->BrokerOf(node)), key);
+  }
+}
+
 void LogAuditor::NoteEvent(int node, std::string_view line) {
   const int broker = cluster_->BrokerOf(node);
   if (IsEvent(line, "store.failed")) {
@@ -204,6 +224,7 @@ void LogAuditor::NoteEvent(int node, std::string_view line) {
     for (const LogOnDisk::Record& record : cluster_->LogOf(node).RecordsOfFile(*begin)) {
       oracle_.Expires(record.id, record.topic);
     }
+    if (oracle_.keeps_unread()) NoteHolds(node);
   }
   // ORACLE-81. The line names the queue as "topic/id".
   if (IsEvent(line, "store.queue-removed")) {

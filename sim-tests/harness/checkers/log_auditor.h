@@ -37,6 +37,7 @@ class LogAuditor final : public sim::LogSink, public MarkWatcher {
 
  private:
   void NoteEvent(int node, std::string_view line);
+  void NoteHolds(int node);
   [[nodiscard]] bool HasCause(int node, runtime::LogLevel level, std::string_view line) const;
   // For a process that is no broker of the cluster.
   [[nodiscard]] bool HasCauseAtOther(std::string_view process, runtime::LogLevel level,

@@ -18,7 +18,7 @@ using LogFiles = std::map<std::string, std::string>;  // by path
 LogFiles ReadLogFiles(sim::Machine& machine) {
   LogFiles files;
   for (const std::string& path : machine.disk().ListFiles()) {
-    if (!path.starts_with("store/commitlog/")) continue;
+    if (!path.starts_with("store/commitlog/") || path.contains("/extracts/")) continue;
     std::string bytes = *machine.disk().ReadFile(path);
     bytes.erase(bytes.find_last_not_of('\0') + 1);
     if (!bytes.empty()) files[path] = std::move(bytes);

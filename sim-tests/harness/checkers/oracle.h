@@ -129,8 +129,24 @@ class Oracle {
   void QueueBeginsAt(const MessageQueue& queue, int64_t first) {
     QueueOf(queue).second.first = first;
   }
-  // Until the next quiet point retention takes messages, read or not.
-  void LetMessagesExpire() { messages_expire_ = messages_have_expired_ = true; }
+  // Until the next quiet point log files expire. `keeps_unread` is keepUnreadMessages.
+  void LetMessagesExpire(bool keeps_unread = false) {
+    messages_expire_ = messages_have_expired_ = true;
+    keeps_unread_ = keeps_unread;
+  }
+  bool keeps_unread() const { return keeps_unread_; }
+  // KEPT-1: from now on, the broker must keep what the consumer group of "topic@group" has not
+  // read.
+  void NoteHold(const std::string& broker_name, const std::string& key) {
+    holds_.try_emplace({broker_name, key}, expired_topics_.size());
+  }
+  // Whether the consumer group that is owed the message held its topic when its log file expired.
+  bool WasHeld(const Subject& subject) const {
+    const auto hold = holds_.find({subject.broker, subject.topic + "@" + subject.group});
+    const auto expiry = expired_topics_.find({subject.record, subject.topic});
+    return hold != holds_.end() && expiry != expired_topics_.end() &&
+           hold->second <= expiry->second;
+  }
   bool messages_expire() const { return messages_expire_; }
   bool messages_have_expired() const { return messages_have_expired_; }  // at any time of the run
   // MEMBERS-16: a replica group has logged the drop of the message with this unique key.
@@ -202,7 +218,7 @@ class Oracle {
   bool HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const;
   // A node hides this record from readers. A crash may come before its file is removed.
   void Expires(const MessageId& id, const std::string& topic) {
-    expired_topics_.emplace(id, topic);
+    expired_topics_.try_emplace({id, topic}, expired_topics_.size());
   }
   bool HasExpired(const MessageId& id, std::string_view topic) const {
     return expired_topics_.contains({id, std::string(topic)});
@@ -409,6 +425,7 @@ class Oracle {
   bool follows_offsets_ = true;
   bool messages_expire_ = false;
   bool messages_have_expired_ = false;
+  bool keeps_unread_ = false;
   std::map<std::string, int64_t> latest_log_begin_;  // by broker, among its members
   std::set<std::string> keeps_acked_;
   // By broker. The last one ends with kNever while it lasts.
@@ -423,7 +440,9 @@ class Oracle {
   std::map<int, std::vector<std::string>> unselected_;  // by replica group
   std::set<std::pair<std::string, std::string>> requested_drops_;
   // Of the records that have expired at a member.
-  std::set<std::pair<MessageId, std::string>> expired_topics_;
+  std::map<std::pair<MessageId, std::string>, size_t> expired_topics_;  // with their order
+  // By broker and "topic@group": how many of those there were when the hold began.
+  std::map<std::pair<std::string, std::string>, size_t> holds_;
   std::set<std::pair<MessageId, int64_t>> expired_offsets_;
   Cluster* cluster_ = nullptr;
   ExcuseCounts excuse_counts_{};

@@ -139,6 +139,7 @@ void Oracle::CheckExpired(const std::map<MessageQueue, QueueContents>& contents)
       continue;
     const auto last = last_gone.find(send.queue->first.broker_name);
     if (last == last_gone.end() || send.commit_log_offset > last->second) continue;
+    if (keeps_unread_ && HasExpired(names_[i], send.queue->first.topic)) continue;  // It is kept.
     return Report("I17", fmt::format("'{}' at CommitLog offset {} of {} has not expired, but one "
                                      "behind it at {} has",
                                      names_[i], send.commit_log_offset, last->first, last->second));

@@ -139,7 +139,7 @@ KeyValues DrawBrokerKeys(sim::Draws& draws) {
   keys.push_back(number("transactionOpMsgMaxSize", Pick(draws, "knob: marks", {4096, 8})));
   // A full disk must not cost what the oracle waits for. Each start has this
   // time again, whatever the operator has changed.
-  keys.push_back({"cleanFileForciblyEnable", "false"});
+  keys.push_back({"diskSpaceCleanForciblyRatio", "100"});
   keys.push_back({"fileReservedTime", "72"});
   keys.push_back({"longPollingEnable",
                   draws.Draw("knob: short polls", sim::kNoObject, 8) == 7 ? "false" : "true"});

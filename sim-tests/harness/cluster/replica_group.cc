@@ -179,7 +179,8 @@ std::string ReplicaGroup::LogOf(int member) {
   const sim::Disk& disk = machine(member).disk();
   std::string log;
   for (const std::string& path : disk.ListFiles()) {
-    if (path.starts_with("store/commitlog/")) log += *disk.ReadFile(path);
+    if (path.starts_with("store/commitlog/") && !path.contains("/extracts/"))
+      log += *disk.ReadFile(path);
   }
   log.erase(log.find_last_not_of('\0') + 1);
   return log;

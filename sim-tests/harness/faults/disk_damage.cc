@@ -33,7 +33,9 @@ uint64_t Take(uint64_t& number, uint64_t n) {
 
 std::vector<std::string> FilesBelow(const sim::Disk& disk, std::string_view directory) {
   std::vector<std::string> files = disk.ListDurableFiles();
-  std::erase_if(files, [&](const std::string& path) { return !path.starts_with(directory); });
+  std::erase_if(files, [&](const std::string& path) {
+    return !path.starts_with(directory) || path.contains("/extracts/");
+  });
   return files;
 }
 

@@ -44,7 +44,7 @@ uint64_t LogWatch::FileOperationBegan(Tick at, std::string_view process, std::st
     countdown->machine = MachineOf(process);
     if (--countdown->left == 0) changed_.NotifyAll();
   }
-  if (!what.contains("/commitlog/")) return number;
+  if (!what.contains("/commitlog/") || what.contains("/extracts")) return number;
   Progress& log = logs_[std::string(MachineOf(process))];
   if (what.contains(": write at ")) {
     const uint64_t writes = log[At(LogMoment::kWriting)] + 1;

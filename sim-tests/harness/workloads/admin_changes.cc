@@ -34,8 +34,7 @@ wire::TopicConfig Administrator::ChooseTopic(int slot) {
   topic.topic_sys_flag = Choose({0, 0, 1, 2, 3});
   topic.topic_filter_type = static_cast<wire::TopicFilterType>(Choose(2));
   const int attribute = Choose(6);
-  // It would keep the operator from lowering fileReservedTime.
-  if (attribute == 1 && !scene_.oracle.messages_expire()) {
+  if (attribute == 1) {
     topic.attributes["+reserve.time"] = fmt::to_string(1 + Choose(9));
   }
   if (attribute == 2) topic.attributes["+dedup.window"] = fmt::to_string(1 + Choose(99));
@@ -64,7 +63,7 @@ Result<void> Administrator::ChangeTopic() {
     if (mistake == 2) wrong.perm = -1;
     if (mistake == 3) wrong.topic_name = Choose({"TBW102", "sim", "a b"});
     if (mistake == 4) wrong.attributes = {{"+cleanup.policy", "COMPACTION"}};
-    if (mistake == 5) wrong.attributes = {{"+reserve.time", "100000"}};
+    if (mistake == 5) wrong.attributes = {{"+reserve.time", "soon"}};
     if (mistake == 6) wrong.attributes = {{Choose({"+unknown", "+message.type", "a"}), "b"}};
     done = ExpectRefusal(wire::ToJson(wrong), master_, Code::kUpdateAndCreateTopicList, {},
                          wire::ToJson(list));

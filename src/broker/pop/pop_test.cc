@@ -606,7 +606,7 @@ SIM_TEST(Pop, ExpiredMessagesOfADeletedGroupAndOfARemovedQueueMakeRoom) {
   EXPECT_THAT(desk.Pop(), IsEmpty());
 
   desk.Wait(seconds(20));
-  desk.Ask(ConfigRequest("fileReservedTime=0\n"));
+  desk.Ask(ConfigRequest("fileReservedTime=0\nkeepUnreadMessages=false\n"));
   desk.Ask(wire::MakeRequest(RequestCode::kDeleteExpiredCommitLog));
   desk.Wait(seconds(20));
   for (const char* body : {"a", "b"}) desk.Put(body);
