@@ -210,7 +210,15 @@ void Inspector::WaitForCommits(Context& ctx, nanoseconds at_most) {
   for (const auto& [place, offset] : committed) {
     const auto held = contents_.find(place.second);
     if (held == contents_.end()) continue;  // a retry topic, or of a broker without acked messages
-    oracle_.CheckCommitted(place.first, place.second, offset, held->second.max);
+    int64_t max = held->second.max;
+    // MEMBERS-8: a handover may have stored retries since the queue was read.
+    if (offset > max && wire::IsRetryTopic(place.second.topic)) {
+      WithReader(ctx, sim_, cluster_.name_server_list(), "verifier",
+                 [&](client::PullConsumer& reader) {
+                   max = reader.MaxOffset(ctx, place.second).value_or(QueueOffset{max}).value;
+                 });
+    }
+    oracle_.CheckCommitted(place.first, place.second, offset, max);
   }
 }
 
