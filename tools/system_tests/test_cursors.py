@@ -3,7 +3,9 @@
 All consumer groups of a case read one topic. The clients have their default settings.
 """
 
+import shutil
 import time
+
 from collections.abc import Iterable
 
 import pytest
@@ -126,6 +128,37 @@ def test_added_queues_reach_a_stopped_consumer_group(group: Group, broker: Membe
     wait_for("its route", lambda: group.routes_to(added, TOPIC))
     launch(instances, "second", ALL)
     instances.await_numbers("the messages of the added queues", numbers(0, 30))
+
+
+@pytest.mark.seconds(60)
+def test_an_absent_consumer_group_outlasts_the_log_files(group: Group, keys: Keys,
+                                                         instances: Instances) -> None:
+    """KEPT-1, KEPT-30. A follower loses its disk after the expiry, and then becomes the leader."""
+    members = group.start_dledger({**keys, "cleanResourceInterval": 500, "diskMaxUsedSpaceRatio": 0})
+    leader = group.master(replicas=2)
+    create_topic(group, leader)
+    launch(instances, "first", ALL)
+    await_members(instances, leader)
+    send(leader, numbers(0, 10))
+    await_commits(instances, leader, 10)
+    instances.kill("first")
+
+    for number in numbers(10, 100):
+        send(leader, [number])
+        broker_requests.send(leader.address, "unheld", 0, "x" * 200_000)
+    leader.update("fileReservedTime", 0)
+    wait_for("the expiry", lambda: all(
+        broker_requests.min_offset(member.address, "unheld", 0) > 70 for member in members))
+    emptied = others(members, leader)[0]
+    emptied.stop()
+    shutil.rmtree(emptied.store)
+    emptied.start()
+    group.master(replicas=2)
+    leader.update("preferredLeaderId", emptied.name)
+    wait_for("the new leader", lambda: emptied.leads(replicas=2) and group.routes_to(emptied))
+
+    launch(instances, "second", ALL)
+    instances.await_numbers("the kept messages", numbers(0, 110))
 
 
 @pytest.mark.seconds(60)

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.named
 FILE_MIB = 8
 BODY = "x" * 50_000
 WATCHFUL = {**SMALL_FILES, "cleanResourceInterval": 1000}
-KEEPING = {**WATCHFUL, "cleanFileForciblyEnable": "false"}
+
 
 
 def fill_disk(member: Member, leaving: int = 0) -> Path:
@@ -67,6 +67,11 @@ def takes(member: Member, body: str) -> bool:
     return True
 
 
+def send_and_consume(master: Member, body: str) -> None:
+    offset = broker_requests.send(master.address, "orders", 0, body)
+    broker_requests.commit(master.address, "billing", "orders", 0, offset + 1)
+
+
 def elections(members: list[Member]) -> int:
     return sum(member.output().count("this member leads term") for member in members)
 
@@ -88,8 +93,9 @@ def test_a_disk_of_two_files_is_refused_with_the_setting_that_helps(group: Group
 def test_a_small_disk_takes_twice_its_size(group: Group, mode: str, files: int) -> None:
     master, members = start(group, mode, files * FILE_MIB, SMALL_FILES)
     elected = elections(members)
+    broker_requests.set_group(master.address, "billing")
     for _ in range((2 * files * FILE_MIB << 20) // len(BODY) + 1):
-        broker_requests.send(master.address, "orders", 0, BODY)
+        send_and_consume(master, BODY)
     assert elections(members) == elected
     wait_for("all replicas", lambda: master.leads(replicas=len(members) - 1))
 
@@ -97,7 +103,7 @@ def test_a_small_disk_takes_twice_its_size(group: Group, mode: str, files: int) 
 @pytest.mark.parametrize("mode", ["alone", "slave", "controller", "dledger"])
 def test_all_disks_full_deliver_timers_and_serve_again(group: Group, binaries: Path,
                                                        mode: str) -> None:
-    master, members = start(group, mode, 64, KEEPING)
+    master, members = start(group, mode, 64, WATCHFUL)
     timers = [f"timer {number}" for number in range(20)]
     broker_requests.set_topic(master.address, "timed", 1)
     for body in timers:
@@ -132,7 +138,7 @@ def test_failing_consumers_work_off_a_full_disk(group: Group, instances: Instanc
 
     With returned_reserve, an operator makes room for them. Otherwise the broker gets no help.
     """
-    master, _ = start(group, "alone", 128, KEEPING)
+    master, _ = start(group, "alone", 128, WATCHFUL)
     broker_requests.set_topic(master.address, "orders", 1)
     numbers = list(itertools.takewhile(
         lambda number: takes(master, str(number).zfill(len(BODY))),
@@ -157,8 +163,9 @@ def test_a_full_slave_forwards_and_returns_when_its_master_deletes(group: Group,
                                                                    binaries: Path) -> None:
     master, members = start(group, "controller", 256, WATCHFUL)
     (slave,) = others(members, master)
+    broker_requests.set_group(master.address, "billing")
     for _ in range(2000):
-        broker_requests.send(master.address, "orders", 0, BODY)
+        send_and_consume(master, BODY)
     fill_disk(slave, leaving=16 << 20)
     wait_for("the slave to stop copying", lambda: takes(master, BODY) and not master.leads(1))
     wait_for("its name", lambda: "its disk is full" in ha_status(binaries, master).stderr)

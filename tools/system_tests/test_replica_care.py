@@ -36,8 +36,7 @@ from lib.groups import (
 
 TOPIC = "orders"
 FILE_BYTES, BODY_BYTES = 256 << 10, 4000
-KEYS = {**SMALL_FILES, "mappedFileSizeCommitLog": FILE_BYTES, "waitTimeMillsInSendQueue": 5000,
-        "cleanFileForciblyEnable": "false"}
+KEYS = {**SMALL_FILES, "mappedFileSizeCommitLog": FILE_BYTES, "waitTimeMillsInSendQueue": 5000}
 EXPIRY_AT_ANY_HOUR = {"deleteWhen": ";".join(f"{hour:02}" for hour in range(24)),
                       "cleanResourceInterval": 100}
 COPY_RUNS_SECONDS = 3  # in each role: longer than a broker's pauses between calls and elections
