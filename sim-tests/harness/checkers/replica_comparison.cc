@@ -133,9 +133,9 @@ std::string DifferenceOfQueues(const MemberView& master, const MemberView& repli
     const auto [unit, other] = std::mismatch(ours.queue_data.rbegin(), ours.queue_data.rend(),
                                              theirs.queue_data.rbegin(), theirs.queue_data.rend());
     if (unit == ours.queue_data.rend() || other == theirs.queue_data.rend()) continue;
-    return fmt::format("unit {} of {}/{}",
+    return fmt::format("unit {} of {}/{}: {} and {}",
                        ours.max_queue_index - 1 - (unit - ours.queue_data.rbegin()), queue.first,
-                       queue.second);
+                       queue.second, wire::ToJson(*unit), wire::ToJson(*other));
   }
   return {};
 }

@@ -112,9 +112,11 @@ CommitLogOffset Extracts::FirstVisibleOffset(std::string_view topic) const {
   return std::max(BeginOfLife(topic), floors_.Of(topic));
 }
 
-// While its log file is there, an extract may be one of an older choice.
+// While its log file is there, an extract may be one of an older choice. KEPT-12: one behind the
+// last choice has lost its own.
 bool Extracts::IsInUse(CommitLogOffset file) const {
-  return file < log_->min_offset() && choice_.files.contains(file.value);
+  return file < log_->min_offset() &&
+         (choice_.files.contains(file.value) || file.value >= choice_.until);
 }
 
 std::optional<QueueOffset> Extracts::MinOf(std::string_view topic, int32_t queue_id) const {

@@ -163,6 +163,18 @@ SIM_TEST(Extracts, WhatIsDoneLeavesTheDisk) {
   EXPECT_EQ(extracts.bytes_on_disk(), 0);
 }
 
+// KEPT-12. A failover has cut the choices from the log, after their log files were deleted.
+SIM_TEST(Extracts, AreReadAlsoWhenTheirChoiceWasCut) {
+  Keeper keeper(ctx, sim);
+  keeper.KeepFrom(10);
+  KeptChoice before = keeper.choice;
+  before.Apply({.added_files = {0}, .until = keeper.store->log().file_size()});
+  keeper.Expire();
+  keeper.store->extracts().Replace(before);
+  ctx.SleepFor(seconds(10)).value();
+  EXPECT_EQ(keeper.Read(), Bodies(10));
+}
+
 SIM_TEST(Extracts, AFloorAndADeletionHideKeptMessages) {
   Keeper keeper(ctx, sim);
   keeper.KeepFrom(0);
