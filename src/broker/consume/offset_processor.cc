@@ -91,7 +91,6 @@ Answer OffsetProcessor::AnswerOffset(const Request& request,
   if (cursor == nullptr) return RefuseAsNewGroup(request);
   cursor->notes().is_told = true;
   cursor->notes().has_asked_for_end = false;
-
   if (member != nullptr) first_pulls_.NoteServed(reader);
   return wants_last ? answer(start.at.value) : RefuseAsNewGroup(request);
 }

@@ -287,17 +287,22 @@ Result<void> KeptMessages::ReviewFiles(Context& ctx) {
   return Commit(ctx, std::move(change), kKeptNoLonger);
 }
 
-// By the sizes of the first, the middle and the last message.
+// By the sizes of the first, the middle and the last message, and the part of the log between them.
 Result<int64_t> KeptMessages::EstimateBytes(Context& ctx, const store::QueueInfo& queue,
                                             QueueOffset from) {
   const int64_t count = queue.max - from;
   int64_t sum = 0;
+  std::optional<CommitLogOffset> begin;
+  int64_t span = 0;
   for (const int64_t skipped : {int64_t{0}, count / 2, count - 1}) {
     const auto unit = store_.UnitAt(ctx, queue.topic, queue.queue_id, from + skipped);
     RMQ_TRY(ctx.Check());
-    if (unit.has_value()) sum += unit->size;
+    if (!unit.has_value()) continue;
+    sum += unit->size;
+    if (!begin.has_value()) begin = unit->offset;
+    span = unit->offset - *begin + unit->size;
   }
-  return sum * count / 3;
+  return std::min(sum * count / 3, span);
 }
 
 // KEPT-5. A lite topic's messages are counted with those of its parent.
@@ -308,9 +313,14 @@ Result<void> KeptMessages::ReviewRefusals(Context& ctx) {
   std::map<std::string, int64_t> bytes;
   std::map<std::string, std::pair<int64_t, std::string>> holders;  // of each topic's largest queue
   const auto count = [&](const store::QueueInfo& queue, const KeepDemand& demand,
-                         milliseconds /*age*/) -> Result<void> {
-    const QueueOffset from = std::max(QueueOffset{demand.From(/*first_young=*/0)}, queue.min);
+                         milliseconds age) -> Result<void> {
+    QueueOffset from = std::max(QueueOffset{demand.From(/*first_young=*/0)}, queue.min);
     if (from >= queue.max || wire::IsLmq(queue.topic)) return {};
+    if (from.value < demand.always) {
+      RMQ_TRY(const QueueOffset young, ages_.FirstYounger(ctx, queue, age));
+      from = std::max(from, QueueOffset{demand.From(young.value)});
+    }
+    if (from >= queue.max) return {};
     RMQ_TRY(const int64_t of_queue, EstimateBytes(ctx, queue, from));
     bytes[queue.topic] += of_queue;
     auto& holder = holders[queue.topic];

@@ -286,6 +286,21 @@ SIM_TEST(KeptMessages, AForgottenConsumerGroupStopsOnlyItsTopic) {
   EXPECT_EQ(Send(desk.client, desk.broker, {.body = "again"}), count);
 }
 
+// KEPT-5. The disk is not full enough for the expired files to be deleted.
+SIM_TEST(KeptMessages, ExpiredMessagesDoNotCountForARefusal) {
+  KeptDesk desk(ctx, sim,
+                {{"mappedFileSizeCommitLog", "262144"}, {"cleanResourceInterval", "500"}});
+  desk.Fill({"T"}, 1);
+  desk.Wait(seconds(70));
+  desk.broker.disk().SetCapacity(desk.broker.disk().used_bytes() + (6 * 262'144));
+  const auto send = [&] { return desk.Ask(SendRequest({.body = KeptDesk::Body(0)})); };
+  for (int i = 0; i < 3000 && send().code == 0; ++i) desk.Wait(milliseconds(20));
+  ASSERT_THAT(send().remark, HasSubstr("topic T must keep"));
+  desk.Ask(ConfigRequest("fileReservedTime=0\ndiskMaxUsedSpaceRatio=100\n"));
+  desk.Wait(seconds(3));
+  EXPECT_EQ(send().response_code(), ResponseCode::kSuccess);
+}
+
 SIM_TEST(KeptMessages, ForceTakesTheOldestExtractFirstAndReportsIt) {
   KeptDesk desk(ctx, sim, {{"cleanFileForciblyEnable", "true"}});
   desk.Fill();
