@@ -5,7 +5,6 @@ All consumer groups of a case read one topic. The clients have their default set
 
 import shutil
 import time
-
 from collections.abc import Iterable
 
 import pytest
@@ -134,7 +133,8 @@ def test_added_queues_reach_a_stopped_consumer_group(group: Group, broker: Membe
 def test_an_absent_consumer_group_outlasts_the_log_files(group: Group, keys: Keys,
                                                          instances: Instances) -> None:
     """KEPT-1, KEPT-30. A follower loses its disk after the expiry, and then becomes the leader."""
-    members = group.start_dledger({**keys, "cleanResourceInterval": 500, "diskMaxUsedSpaceRatio": 0})
+    members = group.start_dledger(
+        {**keys, "cleanResourceInterval": 500, "diskMaxUsedSpaceRatio": 0})
     leader = group.master(replicas=2)
     create_topic(group, leader)
     launch(instances, "first", ALL)

@@ -24,7 +24,6 @@ BODY = "x" * 50_000
 WATCHFUL = {**SMALL_FILES, "cleanResourceInterval": 1000}
 
 
-
 def fill_disk(member: Member, leaving: int = 0) -> Path:
     """Returns the file that takes the space."""
     filler = Path(f"/proc/{member.process.pid}/root{member.store}/filler")
@@ -115,9 +114,9 @@ def test_all_disks_full_deliver_timers_and_serve_again(group: Group, binaries: P
     fillers = [fill_disk(member) for member in members]
 
     wait_for("the timer's name", lambda: "topic timed" in master.facts()["diskOldestFile"])
+    wait_for("its name in the log", lambda: "held by a timed message" in master.output())
     status = ha_status(binaries, master)
     assert status.returncode == 1 and "held by a timed message" in status.stderr, status
-    assert "held by a timed message" in master.output()
     wait_for("the timers", lambda: broker_requests.messages(master.address, "timed", 0) == timers)
     assert broker_requests.messages(master.address, "orders", 0) == [BODY] * sent
     assert not takes(master, BODY)
@@ -140,6 +139,9 @@ def test_failing_consumers_work_off_a_full_disk(group: Group, instances: Instanc
     """
     master, _ = start(group, "alone", 128, WATCHFUL)
     broker_requests.set_topic(master.address, "orders", 1)
+    for name in ("java", "go"):  # Otherwise the disk drops what the first to start has consumed.
+        broker_requests.set_group(master.address, name)
+        broker_requests.commit(master.address, name, "orders", 0, 0)
     numbers = list(itertools.takewhile(
         lambda number: takes(master, str(number).zfill(len(BODY))),
         (7 * count + (count % 100 != 0) for count in itertools.count(1))))
@@ -172,7 +174,7 @@ def test_a_full_slave_forwards_and_returns_when_its_master_deletes(group: Group,
     for _ in range(1000):
         broker_requests.send(slave.address, "orders", 0, "forwarded")
 
-    fill_disk(master, leaving=30 << 20)
+    fill_disk(master, leaving=22 << 20)
     wait_for("both copies", lambda: takes(master, "small") and master.leads(replicas=1))
 
 
