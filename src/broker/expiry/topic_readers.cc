@@ -66,10 +66,10 @@ std::optional<TopicReaders::Readers> TopicReaders::Of(const std::string& topic) 
         !SubscriptionGroups::IsSystem(group) && metadata_.groups().FindAdmitted(group) != nullptr;
     if ((!is_users && !dismisses) || consumers_.IsBound(group, topic)) continue;
     // A member that is starting may not have named all its topics yet.
-    const milliseconds patience =
+    const milliseconds timeout =
         std::max(reserved, milliseconds(config.channel_expired_timeout_ms));
     if (!IsStillConsumed(metadata_, group, topic) &&
-        metadata_.clients().HasKeptItsTopics(group, patience)) {
+        metadata_.clients().HasKeptItsTopics(group, timeout)) {
       readers.departed.push_back(group);
       continue;
     }

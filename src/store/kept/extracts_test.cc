@@ -38,8 +38,8 @@ std::vector<std::string> ExtractFiles(const sim::Disk& disk) {
 }
 
 // The topics `kept` and `gone` alternate in the log. The choice outlasts the store, as a table.
-struct Keeper {
-  Keeper(Context& context, sim::Simulation& simulation) : ctx(context), sim(simulation) {
+struct KeptStore {
+  KeptStore(Context& context, sim::Simulation& simulation) : ctx(context), sim(simulation) {
     Open();
     for (int i = 0; i < kCount; ++i) {
       MessageToStore message = KeyedMessage("kept", 0, Body(i), fmt::format("k{} all", i));
@@ -49,9 +49,9 @@ struct Keeper {
       ctx.SleepFor(milliseconds(5)).value();
     }
   }
-  ~Keeper() { static_cast<void>(store->Close(ctx)); }
-  Keeper(const Keeper&) = delete;
-  Keeper& operator=(const Keeper&) = delete;
+  ~KeptStore() { static_cast<void>(store->Close(ctx)); }
+  KeptStore(const KeptStore&) = delete;
+  KeptStore& operator=(const KeptStore&) = delete;
 
   void Open() {
     store = OpenStore(ctx, sim.runtime());
@@ -98,185 +98,185 @@ struct Keeper {
 
 // KEPT-23.
 SIM_TEST(Extracts, KeptMessagesAreReadAndFoundAsBefore) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(10);
-  keeper.Expire();
-  for (int start = 0; start < 2; ++start, keeper.Reopen()) {
-    MessageStore& store = *keeper.store;
-    ASSERT_GT(store.MinCommitLogOffset(), keeper.puts[50].offset);
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(10);
+  fixture.Expire();
+  for (int start = 0; start < 2; ++start, fixture.Reopen()) {
+    MessageStore& store = *fixture.store;
+    ASSERT_GT(store.MinCommitLogOffset(), fixture.puts[50].offset);
     EXPECT_GT(store.MinOffset("gone", 0), QueueOffset{49});
     EXPECT_EQ(store.MinOffset("kept", 0), QueueOffset{10});
-    EXPECT_EQ(keeper.Read(), Bodies(10));
+    EXPECT_EQ(fixture.Read(), Bodies(10));
     const TagIs odd("odd");
-    EXPECT_THAT(keeper.Read(&odd), SizeIs(25));
+    EXPECT_THAT(fixture.Read(&odd), SizeIs(25));
     for (int i = 10; i < kCount; ++i) {
-      const PutResult& put = keeper.puts[i];
+      const PutResult& put = fixture.puts[i];
       EXPECT_EQ(BodyOf(store.MessageAt(ctx, put.offset).value()), Body(i));
       EXPECT_EQ(store.UnitAt(ctx, "kept", 0, QueueOffset{i}).value().offset, put.offset);
       EXPECT_EQ(store.OffsetByTime(ctx, "kept", 0, put.store_time, TimeBoundary::kLower).value(),
                 QueueOffset{i});
-      EXPECT_THAT(keeper.Find(fmt::format("k{}", i)), ElementsAre(Body(i)));
+      EXPECT_THAT(fixture.Find(fmt::format("k{}", i)), ElementsAre(Body(i)));
     }
     EXPECT_THAT(store.UnitsFrom(ctx, "kept", 0, QueueOffset{10}, 99).value(), SizeIs(50));
-    EXPECT_EQ(keeper.Find("all", 20), Bodies(40));
-    EXPECT_THAT(keeper.Find("k9"), IsEmpty());
-    EXPECT_EQ(store.MessageAt(ctx, keeper.puts[9].offset).error().code(), ErrorCode::kNotFound);
-    EXPECT_EQ(store.MessageAt(ctx, keeper.puts[20].offset + 1).error().code(),
+    EXPECT_EQ(fixture.Find("all", 20), Bodies(40));
+    EXPECT_THAT(fixture.Find("k9"), IsEmpty());
+    EXPECT_EQ(store.MessageAt(ctx, fixture.puts[9].offset).error().code(), ErrorCode::kNotFound);
+    EXPECT_EQ(store.MessageAt(ctx, fixture.puts[20].offset + 1).error().code(),
               ErrorCode::kNotFound);
   }
 }
 
 // RETAIN-9.
 SIM_TEST_SEEDS(Extracts, AReaderSkipsNothingWhileItsMessagesMove, /*seeds=*/20) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(0);
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(0);
   sim.disk().SetThrottle(/*operations_per_second=*/200, 0);
-  keeper.LetExpire();
-  while (keeper.store->MinCommitLogOffset() < keeper.puts[50].offset) {
+  fixture.LetExpire();
+  while (fixture.store->MinCommitLogOffset() < fixture.puts[50].offset) {
     sim.disk().DropCache();
-    ASSERT_EQ(keeper.Read(), Bodies(0));
+    ASSERT_EQ(fixture.Read(), Bodies(0));
     ctx.SleepFor(milliseconds(1)).value();
   }
 }
 
 // KEPT-24.
 SIM_TEST(Extracts, WhatIsDoneLeavesTheDisk) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(0);
-  keeper.Expire();
-  const Extracts& extracts = keeper.store->extracts();
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(0);
+  fixture.Expire();
+  const Extracts& extracts = fixture.store->extracts();
   const size_t file_count = ExtractFiles(sim.disk()).size();
   const int64_t second_size = std::next(extracts.files().begin())->second->file_size();
   const int64_t from =
       std::next(extracts.files().begin())->second->contents().runs[0].end().value - 1;
 
-  keeper.KeepFrom(from);
-  keeper.Change({.removed_files = {0}});
-  keeper.Expire();
+  fixture.KeepFrom(from);
+  fixture.Change({.removed_files = {0}});
+  fixture.Expire();
   EXPECT_THAT(ExtractFiles(sim.disk()), SizeIs(file_count - 1));
   EXPECT_LT(extracts.files().begin()->second->file_size(), second_size / 2);
-  EXPECT_EQ(keeper.Read(), Bodies(static_cast<int>(from)));
+  EXPECT_EQ(fixture.Read(), Bodies(static_cast<int>(from)));
 
-  keeper.Change({.queues = {{"kept", 0, {}}}, .until = keeper.choice.until});
-  keeper.Expire();
+  fixture.Change({.queues = {{"kept", 0, {}}}, .until = fixture.choice.until});
+  fixture.Expire();
   EXPECT_THAT(ExtractFiles(sim.disk()), IsEmpty());
   EXPECT_EQ(extracts.bytes_on_disk(), 0);
 }
 
 // KEPT-12. A failover has cut the choices from the log, after their log files were deleted.
 SIM_TEST(Extracts, AreReadAlsoWhenTheirChoiceWasCut) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(10);
-  KeptChoice before = keeper.choice;
-  before.Apply({.added_files = {0}, .until = keeper.store->log().file_size()});
-  keeper.Expire();
-  keeper.store->extracts().Replace(before);
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(10);
+  KeptChoice before = fixture.choice;
+  before.Apply({.added_files = {0}, .until = fixture.store->log().file_size()});
+  fixture.Expire();
+  fixture.store->extracts().Replace(before);
   ctx.SleepFor(seconds(10)).value();
-  EXPECT_EQ(keeper.Read(), Bodies(10));
+  EXPECT_EQ(fixture.Read(), Bodies(10));
 }
 
 SIM_TEST(Extracts, AFloorAndADeletionHideKeptMessages) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(0);
-  keeper.Expire();
-  keeper.store->floors().Raise("kept", keeper.puts[22].offset);
-  keeper.store->SettleFloors(ctx).value();
-  EXPECT_EQ(keeper.store->MinOffset("kept", 0), QueueOffset{22});
-  EXPECT_EQ(keeper.Read(), Bodies(22));
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(0);
+  fixture.Expire();
+  fixture.store->floors().Raise("kept", fixture.puts[22].offset);
+  fixture.store->SettleFloors(ctx).value();
+  EXPECT_EQ(fixture.store->MinOffset("kept", 0), QueueOffset{22});
+  EXPECT_EQ(fixture.Read(), Bodies(22));
 
-  keeper.store->DeleteTopic(ctx, "kept").value();
-  keeper.store->Put(ctx, TestMessage("kept", 0, "new")).value();
-  EXPECT_THAT(keeper.Read(), ElementsAre("new"));
-  EXPECT_THAT(keeper.Find("k30"), IsEmpty());
+  fixture.store->DeleteTopic(ctx, "kept").value();
+  fixture.store->Put(ctx, TestMessage("kept", 0, "new")).value();
+  EXPECT_THAT(fixture.Read(), ElementsAre("new"));
+  EXPECT_THAT(fixture.Find("k30"), IsEmpty());
 }
 
 // KEPT-22. The seed chooses a disk operation that fails, and when the power is cut after it.
 SIM_TEST_SEEDS(Extracts, APowerCutLosesNoKeptMessage, /*seeds=*/60) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(3);
-  keeper.store->Sync(ctx).value();
-  keeper.LetExpire();
-  while (keeper.choice.files.empty()) ctx.SleepFor(milliseconds(1)).value();
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(3);
+  fixture.store->Sync(ctx).value();
+  fixture.LetExpire();
+  while (fixture.choice.files.empty()) ctx.SleepFor(milliseconds(1)).value();
   sim.disk().FailNthOperation(1 + sim.seed());
   ctx.SleepFor(milliseconds(20 * (sim.seed() % 20))).value();
   sim.disk().SetReadOnly(true);
-  keeper.store->Abort(ctx);
+  fixture.store->Abort(ctx);
   sim.disk().CutPower();
   sim.disk().SetReadOnly(false);
   sim.disk().CancelPlannedFailures();
-  keeper.Open();
-  EXPECT_EQ(BodiesOf(ctx, *keeper.store, "kept", 0, QueueOffset{3}), Bodies(3));
-  keeper.Expire();
-  EXPECT_GT(keeper.store->MinCommitLogOffset(), keeper.puts[50].offset);
-  EXPECT_EQ(keeper.Read(), Bodies(3));
-  EXPECT_THAT(ExtractFiles(sim.disk()), SizeIs(keeper.choice.files.size()));
+  fixture.Open();
+  EXPECT_EQ(BodiesOf(ctx, *fixture.store, "kept", 0, QueueOffset{3}), Bodies(3));
+  fixture.Expire();
+  EXPECT_GT(fixture.store->MinCommitLogOffset(), fixture.puts[50].offset);
+  EXPECT_EQ(fixture.Read(), Bodies(3));
+  EXPECT_THAT(ExtractFiles(sim.disk()), SizeIs(fixture.choice.files.size()));
 }
 
 // KEPT-10.
 SIM_TEST(Extracts, ALogFileStaysWhileItsExtractHasNoRoom) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(0);
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(0);
   ctx.SleepFor(minutes(2)).value();
   sim.disk().SetCapacity(sim.disk().used_bytes() + 500);
-  keeper.Expire();
-  EXPECT_EQ(keeper.store->MinCommitLogOffset(), CommitLogOffset{0});
-  EXPECT_THAT(keeper.store->log().disk().Report().oldest_file, HasSubstr("must be kept"));
-  EXPECT_EQ(keeper.Read(), Bodies(0));
+  fixture.Expire();
+  EXPECT_EQ(fixture.store->MinCommitLogOffset(), CommitLogOffset{0});
+  EXPECT_THAT(fixture.store->log().disk().Report().oldest_file, HasSubstr("must be kept"));
+  EXPECT_EQ(fixture.Read(), Bodies(0));
 }
 
 // KEPT-31, KEPT-32.
 SIM_TEST(Extracts, AReaderWaitsForACopyAndSkipsOnlyWhatIsGivenUp) {
-  Keeper keeper(ctx, sim);
-  keeper.KeepFrom(0);
-  keeper.Expire();
-  keeper.store->Close(ctx).value();
+  KeptStore fixture(ctx, sim);
+  fixture.KeepFrom(0);
+  fixture.Expire();
+  fixture.store->Close(ctx).value();
   sim.disk().RemoveFile(ExtractFiles(sim.disk()).front()).value();
-  keeper.Open();
-  Extracts& extracts = keeper.store->extracts();
-  EXPECT_EQ(keeper.store->MinOffset("kept", 0), QueueOffset{0});
-  EXPECT_THAT(keeper.Read(), ElementsAre(HasSubstr("being fetched")));
+  fixture.Open();
+  Extracts& extracts = fixture.store->extracts();
+  EXPECT_EQ(fixture.store->MinOffset("kept", 0), QueueOffset{0});
+  EXPECT_THAT(fixture.Read(), ElementsAre(HasSubstr("being fetched")));
   EXPECT_THAT(extracts.Wanted(), ElementsAre(CommitLogOffset{0}));
 
   extracts.GiveUp(CommitLogOffset{0});
   const int first =
       static_cast<int>(extracts.files().begin()->second->contents().runs[0].first.value);
-  EXPECT_EQ(keeper.Read(), Bodies(first));
+  EXPECT_EQ(fixture.Read(), Bodies(first));
 
   sim.disk().Corrupt(ExtractFiles(sim.disk()).front(), 100, AsBytes("rot")).value();
   sim.disk().DropCache();
-  EXPECT_THAT(keeper.Read(), ElementsAre(HasSubstr("wrong checksum")));
+  EXPECT_THAT(fixture.Read(), ElementsAre(HasSubstr("wrong checksum")));
   ASSERT_THAT(extracts.Wanted(), SizeIs(1));
   extracts.GiveUp(extracts.Wanted().front());
   const ExtractRun& second = std::next(extracts.files().begin())->second->contents().runs[0];
-  EXPECT_EQ(keeper.Read(), Bodies(static_cast<int>(second.first.value)));
+  EXPECT_EQ(fixture.Read(), Bodies(static_cast<int>(second.first.value)));
 }
 
 // KEPT-21, KEPT-33.
 SIM_TEST(Extracts, HaveTheRecordsUnchangedAndGoWithTheirLog) {
-  Keeper keeper(ctx, sim);
-  const Bytes first = keeper.store->MessageAt(ctx, keeper.puts[0].offset).value();
-  keeper.KeepFrom(0);
-  keeper.Expire();
+  KeptStore fixture(ctx, sim);
+  const Bytes first = fixture.store->MessageAt(ctx, fixture.puts[0].offset).value();
+  fixture.KeepFrom(0);
+  fixture.Expire();
   const std::string extract =
       sim.disk().ReadFile("store/commitlog/extracts/00000000000000000000.1").value();
   EXPECT_TRUE(extract.starts_with(first.text()));
   EXPECT_EQ(extract.substr(extract.size() - 8, 4), "RMX1");
-  keeper.store->TruncateTo(ctx, CommitLogOffset{0}).value();
+  fixture.store->TruncateTo(ctx, CommitLogOffset{0}).value();
   EXPECT_THAT(ExtractFiles(sim.disk()), IsEmpty());
 }
 
 // RETAIN-13.
 SIM_TEST(Extracts, OtherFilesRefuseNoSendWhileGigabytesAreFree) {
   constexpr uint64_t kGiB = uint64_t{1} << 30U;
-  Keeper keeper(ctx, sim);
+  KeptStore fixture(ctx, sim);
   sim.disk().SetCapacity(1000 * kGiB);
   const auto directory = sim.runtime().files().OpenDirectory(ctx, "home", /*create=*/true).value();
   const auto file = directory->Open(ctx, "films", runtime::OpenMode::kCreate).value();
-  keeper.store->SetRetention({.interval = seconds(1)});
+  fixture.store->SetRetention({.interval = seconds(1)});
   for (const uint64_t used : {910, 990}) {
     file->Allocate(ctx, 0, used * kGiB).value();
     ctx.SleepFor(seconds(3)).value();
-    EXPECT_EQ(keeper.store->Put(ctx, TestMessage("gone", 0, "x")).has_value(), used == 910);
+    EXPECT_EQ(fixture.store->Put(ctx, TestMessage("gone", 0, "x")).has_value(), used == 910);
   }
 }
 
